@@ -232,6 +232,8 @@ type Request struct {
 	PromotedCounters []v1alpha1.CanaryCounters
 	// Accepted lists the findings that a person has accepted in this release.
 	Accepted evidence.Accepted
+	// Holding lists the findings that hold the release. Only curves use it.
+	Holding []v1alpha1.Finding
 	// ResumedAt is when the canary got its traffic back after a hold, or zero. Gauges and Conditions start over then.
 	ResumedAt time.Time
 	// OnFinding is called if the evaluation begins a background read that finds something to report, which

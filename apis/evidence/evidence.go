@@ -153,6 +153,9 @@ const ReasonNoWork = "NoWork"
 // of the step, that another awaits its first, or that the step is younger than a source's delay. Such a verdict ends no step.
 const ReasonMeasuring = "Measuring"
 
+// ReasonStableFailsToo means that both versions exceed a limit.
+const ReasonStableFailsToo = "StableFailsToo"
+
 // ReasonLooksWorse means that a required metric suspects the canary, but has no proof yet.
 const ReasonLooksWorse = "LooksWorse"
 

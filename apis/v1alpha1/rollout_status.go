@@ -478,7 +478,15 @@ type MetricStatus struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	StableValue string `json:"stableValue,omitempty"`
-	// note qualifies the two values, as in "limit 1%".
+	// canaryP95 estimates the 95th percentile of a Latency for the canary, such as "42ms" or ">250ms".
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	CanaryP95 string `json:"canaryP95,omitempty"`
+	// stableP95 is the same for the stable version.
+	// +optional
+	// +kubebuilder:validation:MaxLength=64
+	StableP95 string `json:"stableP95,omitempty"`
+	// note qualifies canaryValue and stableValue, as in "limit 1%".
 	// +optional
 	// +kubebuilder:validation:MaxLength=256
 	Note string `json:"note,omitempty"`

@@ -5,10 +5,14 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"regexp"
+	"slices"
 )
 
 // CLI runs the weir command as a user in the shop's namespace, and returns its output and exit code. It
 // returns an error only if the command could not run.
+//
+// The paragraphs of why are returned unwrapped.
 func (s *Shop) CLI(ctx context.Context, user User, args ...string) (output string, exitCode int, err error) {
 	binary, err := Binary("weir")
 	if err != nil {
@@ -22,5 +26,11 @@ func (s *Shop) CLI(ctx context.Context, user User, args ...string) (output strin
 	if cmd.ProcessState == nil {
 		return out.String(), 0, err
 	}
-	return out.String(), cmd.ProcessState.ExitCode(), nil
+	if output = out.String(); slices.Contains(args, "why") && !slices.Contains(args, "-o") {
+		output = continuation.ReplaceAllString(output, " ")
+	}
+	return output, cmd.ProcessState.ExitCode(), nil
 }
+
+// continuation matches the beginning of a line that continues a section.
+var continuation = regexp.MustCompile(`\n +`)

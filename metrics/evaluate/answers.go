@@ -173,18 +173,24 @@ func (a answerCounts) withoutProbes() answerCounts {
 	return a
 }
 
-// gained returns the other class of status of which the canary has the most beyond its due, as a type, a verb and both
-// versions' counts, and that excess.
-func (a answerCounts) gained(class answerClass, ratio float64) (kind v1alpha1.FindingType, verb string, seen sides, excess float64) {
-	of := func(kind v1alpha1.FindingType, verb string, count func(tally.Answers) float64) (v1alpha1.FindingType, string, sides, float64) {
-		counts := func(n tally.Answers) judge.Counts { return judge.Counts{Bad: count(n), Total: n.Served() + n.Refused} }
-		return kind, verb, sides{canary: counts(a.canary), stable: counts(a.stable)}, count(a.canary) - ratio*count(a.stable)
-	}
+// statusVerbs names the findings that are about a class of status.
+var statusVerbs = map[v1alpha1.FindingType]string{
+	v1alpha1.FindingRedirected: "redirected", v1alpha1.FindingNotRedirected: "not redirected", v1alpha1.FindingRefused: "refused",
+}
+
+// withStatus counts the requests of n, of which those are bad that such a finding is about.
+func withStatus(kind v1alpha1.FindingType, n tally.Answers) judge.Counts {
+	bad := map[v1alpha1.FindingType]float64{v1alpha1.FindingRedirected: n.Redirected, v1alpha1.FindingNotRedirected: n.Direct, v1alpha1.FindingRefused: n.Refused}
+	return judge.Counts{Bad: bad[kind], Total: n.Served() + n.Refused}
+}
+
+// gained returns the other class of status of which the canary has the most beyond its due.
+func (a answerCounts) gained(class answerClass, ratio float64) v1alpha1.FindingType {
 	switch {
 	case class == redirect:
-		return of(v1alpha1.FindingNotRedirected, "not redirected", func(n tally.Answers) float64 { return n.Direct })
+		return v1alpha1.FindingNotRedirected
 	case a.canary.Refused-ratio*a.stable.Refused > a.canary.Redirected-ratio*a.stable.Redirected:
-		return of(v1alpha1.FindingRefused, "refused", func(n tally.Answers) float64 { return n.Refused })
+		return v1alpha1.FindingRefused
 	}
-	return of(v1alpha1.FindingRedirected, "redirected", func(n tally.Answers) float64 { return n.Redirected })
+	return v1alpha1.FindingRedirected
 }

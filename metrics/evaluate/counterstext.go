@@ -11,7 +11,7 @@ import (
 
 const (
 	onlySideBySide = "counters are compared only while both versions serve"
-	firstRelease   = "trouble holds no release until one has been promoted with this metric"
+	firstRelease   = "such counters can hold a release only after a first promotion"
 	// maxListedCounters is the number of counters that a message names.
 	maxListedCounters = 3
 )
@@ -46,9 +46,11 @@ func (r countersReport) describe(o outcome) outcome {
 	case len(r.inOnePod) > 0:
 		o.message = "in only one pod: " + listRates(r.inOnePod)
 	case r.IsFull:
-		o.message = fmt.Sprintf("no harm found in the first %d counters: use counters.ignore to make room for the others", counters.MaxCounters) + caveat
+		o.message = fmt.Sprintf("no harm found in the first %d counters: use counters.ignore to make room for the others", counters.MaxCounters)
+	case r.Counters == 0:
+		o.message = "no counters to compare yet"
 	default:
-		o.message = fmt.Sprintf("no harm found in the counters (%d compared)", r.Counters) + caveat
+		o.message = fmt.Sprintf("no harm found in the counters (%d compared)", r.Counters)
 	}
 	if len(r.harmful) > 0 {
 		o = o.noticing("HarmfulCounters", listRates(r.harmful)+caveat)

@@ -28,8 +28,15 @@ func drawOutcome(o outcome, named string, into *Curve) error {
 		return nil
 	}
 	into.Start, into.Kind = b.request.Start, b.comparison.Kind()
+	for _, held := range b.request.Holding { // The finding has ended with the canary's traffic.
+		if held.Metric == b.name && statusVerbs[held.Type] != "" {
+			o.figures.answers, o.figures.slice = held.Type, held.Subject
+		}
+	}
 	s, f := b.shownSlice(o.figures)
 	switch {
+	case o.figures.answers != "":
+		return b.drawAnswers(o.figures, into)
 	case s != nil:
 		b.drawSlice(s, f, named, into)
 	case o.figures.isApart:
@@ -133,6 +140,24 @@ func (b *basis) drawSlice(s *sliceComparison, f sliceFinding, named string, into
 	for k, w := range s.merged(s.canaryWindows(f.key, threshold), s.stableWindows(f.key, threshold)) {
 		into.add(s.from+k, s.step, Window{Canary: w.canary, Stable: w.stable})
 	}
+}
+
+// drawAnswers draws the requests with the class of status that shown describes.
+func (b *basis) drawAnswers(shown figures, into *Curve) error {
+	canary, stable, _, err := b.versions()
+	own, others := canary.Answers, stable.Answers
+	into.What, into.Limit = statusVerbs[shown.answers]+" requests", Limit{ByWindow: true}
+	for key := range stable.Slices {
+		if (sliceFinding{key: key}).name() == shown.slice {
+			own, others, into.What = canary.Slices[key].Answers, stable.Slices[key].Answers, shown.slice+": "+into.What
+		}
+	}
+	b.allocateWindows(into, tally.StepFor(max(canary.Interval, stable.Interval)))
+	for k := range into.Windows {
+		from, to := time.Duration(k)*into.Step, time.Duration(k+1)*into.Step
+		into.Windows[k] = Window{Canary: withStatus(shown.answers, own(from, to)), Stable: withStatus(shown.answers, others(from, to))}
+	}
+	return err
 }
 
 // drawEvents draws counts that were not compared with the stable version. They have only a fixed limit, if any.

@@ -18,6 +18,10 @@ type figures struct {
 	canary, stable, note string
 	// threshold is the canary's latency threshold.
 	threshold string
+	// canaryP95 and stableP95 are percentiles of a Latency. No verdict rests on them.
+	canaryP95, stableP95 string
+	// answers names the class of status that the values count, if it is not that of the bad events.
+	answers v1alpha1.FindingType
 	// slice is set if the values describe only one slice.
 	slice string
 	// basis holds the counts behind the values. isExcused is true if their limit does not apply, as note explains.

@@ -230,7 +230,7 @@ func (e *evaluation) tooFew(c comparison, seen judge.Counts, canary tally.Counte
 	case c.PerTime && seen.Total < judge.MinTotal:
 		return ReasonNotSeenYet, "the pods have not been seen for long enough in this step"
 	case seen.Total == 0 && len(c.Bounds) > 0:
-		return ReasonNoRequests, "the canary has timed no request yet"
+		return ReasonNoRequests, "no latency measured on the canary yet"
 	case seen.Total < judge.MinTotal && len(c.Bounds) > 0: // The threshold may be the median, so "bad" would mislead.
 		return ReasonFewRequests, fmt.Sprintf("%s timed so far, too few for a verdict: %d or more are needed", count(seen.Total), judge.MinTotal)
 	case seen.Total < judge.MinTotal:

@@ -80,6 +80,13 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	o.passAt, o.soonest = e.estimatePass(i, step, canary, o.looksWorse)
 	o.setCounts(c, seen)
 	o.value, o.figures = o.step, c.figures(shown, seen).noting(notes...)
+	o.figures.canaryP95, o.figures.stableP95 = c.percentiles(func(threshold int) sides {
+		s := sidesOf(canary, stable, threshold, e.request.StepStart)
+		if step.isPast {
+			s.stable = i.Before(threshold)
+		}
+		return s
+	})
 	if seen.canary.Total > 0 {
 		o.message += c.noBadSeriesNote(canary, stable)
 	}

@@ -66,6 +66,7 @@ func checkRefusals(e *evaluation) (finding, error) {
 	shortfall := min(maxShortfall, (own.all.Bad/own.all.Total-control.Bad/control.Total)/2)
 	text := m.sideText(own.all, " refused") + ", stable " + m.sideText(control, "")
 	f := sides{canary: own.all, stable: control, isPast: e.request.IsAlone()}.shares(" refused")
+	f.answers = v1alpha1.FindingRefused
 	excuse := ""
 	switch {
 	case due > 0 && served > (1-shortfall)*due:

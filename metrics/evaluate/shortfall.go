@@ -254,15 +254,16 @@ func (e *evaluation) describeShortfall(a answerCounts, class answerClass, t shor
 		o.figures = figures{canary: percent(1-t.Part()) + " not counted"}
 		ok = a.mayHaveMoved < missing/2
 	} else {
-		kind, verb, seen, excess := a.gained(class, t.Ratio)
-		id.Type = kind
+		id.Type = a.gained(class, t.Ratio)
+		seen := sides{canary: withStatus(id.Type, a.canary), stable: withStatus(id.Type, a.stable), isPast: e.request.IsAlone()}
+		verb, excess := statusVerbs[id.Type], seen.canary.Bad-t.Ratio*seen.stable.Bad
 		least := minShift
 		if class == redirect {
 			least = minRedirectsEnded
 		}
-		seen.isPast = e.request.IsAlone()
 		o.message = fmt.Sprintf("%s has %s, stable %s", subject, e.comparison.sideText(seen.canary, " "+verb), e.comparison.sideText(seen.stable, ""))
 		o.figures = seen.shares(" " + verb)
+		o.figures.answers = id.Type
 		ok = excess >= missing/2 && min(excess, missing) >= least*seen.canary.Total
 	}
 	if a.endpoint != "" {

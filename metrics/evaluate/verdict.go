@@ -41,7 +41,7 @@ const (
 	// canary was compared with its history.
 	ReasonWorseThanBefore = v1alpha1.ReasonWorseThanBefore
 	// ReasonStableFailsToo means that both versions exceed a limit.
-	ReasonStableFailsToo = "StableFailsToo"
+	ReasonStableFailsToo = evidence.ReasonStableFailsToo
 	// ReasonNoControl means that there is no stable version to compare with.
 	ReasonNoControl = "NoControl"
 	// ReasonConditionFailed means that a Condition had too many bad values.
@@ -145,6 +145,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		Message:     plaintext.Sanitize(o.message, maxMetricMessage),
 		CanaryValue: plaintext.Sanitize(o.figures.canary, maxValue), StableValue: plaintext.Sanitize(o.figures.stable, maxValue),
 		Note: plaintext.Sanitize(o.figures.note, maxMetricMessage), Threshold: o.figures.threshold, Slice: o.figures.slice,
+		CanaryP95: o.figures.canaryP95, StableP95: o.figures.stableP95,
 	})
 	for _, s := range o.slices {
 		s.status.Metric = name

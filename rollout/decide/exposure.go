@@ -171,6 +171,8 @@ func (d *decider) restore() bool {
 	d.ensureDeadline()
 	kind, why := EventNormal, "The canary can serve again, so the step restarts"
 	switch {
+	case st.Release.Command.Action == v1alpha1.ActionPromote && d.harm() == nil:
+		why = "The canary serves again, because it is being promoted"
 	case d.harm() == nil:
 	case d.shielded:
 		why = "The canary gets its traffic back although it looks harmful, because stable" + d.shortageText()

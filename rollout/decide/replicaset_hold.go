@@ -42,7 +42,7 @@ func (rs replicaSets) prepareDeployment() bool {
 	if t := &rs.in.Target; t.PausedBy == v1alpha1.PausedByRollback && t.Paused {
 		rs.do(Effect{Kind: EffectPause, Revision: t.Revision, Why: "the mark of a rollback is not about this release"})
 	}
-	return !rs.removeOthers() || rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
+	return !rs.removeOthers() || rs.await(WaitRemoval, "the removal of leftover ReplicaSets")
 }
 
 // ensurePaused reports whether the Deployment is paused or has the handover lock, and pauses it if not.

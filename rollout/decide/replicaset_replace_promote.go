@@ -28,7 +28,7 @@ func (rs replacingSets) roll() {
 		st.Record.RollingUpdate, st.Record.Lowered, st.Record.Asleep = true, false, false
 	}
 	if rs.removeOldCanaries() || rs.removeDuplicates() {
-		rs.await(WaitRemoval, "ReplicaSets that are in the way to be removed")
+		rs.await(WaitRemoval, "the removal of leftover ReplicaSets")
 		return
 	}
 	const why = "the workload's rolling update replaces the other pods"

@@ -27,6 +27,8 @@ type Action struct {
 	// Decision and Gate describe the Approval that Command creates, if any.
 	Decision v1alpha1.ApprovalAction
 	Gate     string
+	// IsRare is true for an option that a short display leaves out.
+	IsRare bool
 
 	// script is Command with a flagsPlaceholder in each call of kubectl, if it has several.
 	script string
@@ -170,6 +172,8 @@ func (v *View) addNextStep() {
 		v.addNote("Fix what keeps the stable pods from starting, and the restart goes on by itself.")
 	case v.NothingToDo:
 		v.addNote("Nothing to do: " + v.outlook())
+	case v.goesOn():
+		v.addNote(words.Capitalize(v.outlook()))
 	case v.LooksWorse() && v.isRoutine(v.now):
 		v.addNote("Check the evidence. " + v.outlookIfWorse())
 	case v.WaitsForTurn():
@@ -266,11 +270,11 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	case slices.ContainsFunc(v.Gates, gate.IsSkew):
 		v.addPromotion("To end the split by skipping the remaining steps and their approvals", "")
 	case v.looksHarmful():
-		v.addPromotion("To accept it and also skip the remaining steps and their approvals", "")
+		v.addRarePromotion("To accept it and also skip the remaining steps and their approvals", v.FindingGate() != "")
 	case h != nil && !h.Revert && !v.Release.Revert:
 		v.addPromotion("This version was stable before. To go back to it now", "With spec.expedite.revertsWithin, a revert skips the steps by itself.")
 	default:
-		v.addPromotion("To skip the remaining steps", "")
+		v.addRarePromotion("To skip the remaining steps", v.Wait.Reason != v1alpha1.WaitTimedOut)
 	}
 }
 

@@ -53,9 +53,9 @@ var states = map[string]Badge{
 
 var verdicts = map[v1alpha1.VerdictValue]Badge{
 	v1alpha1.VerdictPass:         {"Pass", ToneGood, "✓"},
-	v1alpha1.VerdictNoFailure:    {"No failure", ToneStable, "○"},
+	v1alpha1.VerdictNoFailure:    {"Undecided", ToneStable, "○"},
 	v1alpha1.VerdictFail:         {"Fail", ToneBad, "✕"},
-	v1alpha1.VerdictInconclusive: {"Inconclusive", ToneStable, "?"},
+	v1alpha1.VerdictInconclusive: {"Undecided", ToneStable, "○"},
 	v1alpha1.VerdictUnproven:     {"Unproven", ToneStable, "?"},
 	v1alpha1.VerdictNoData:       {"No data", ToneWait, "!"},
 }

@@ -106,8 +106,8 @@ func (s *Subject) describeClass(r *v1alpha1.Rollout, now time.Time) *Class {
 	return c
 }
 
-// lines returns the description as sentences. c may be nil.
-func (c *Class) lines() []string {
+// Lines returns the description as sentences. c may be nil.
+func (c *Class) Lines() []string {
 	if c == nil {
 		return nil
 	}

@@ -65,3 +65,16 @@ func (s *Subject) uidFlag() string {
 func (s *Subject) revertCommand() string {
 	return s.command("abort") + " --revert" + s.preconditions("abort", []string{"--revert"})
 }
+
+// logsOf returns View.Logs.
+func logsOf(r *v1alpha1.Rollout) *Action {
+	canary, label := r.Status.Canary, "pod-template-hash"
+	if canary.Revision == "" || canary.Replicas == 0 {
+		return nil
+	}
+	if r.Spec.IsStatefulSet() {
+		label = "controller-revision-hash"
+	}
+	args := "-l " + label + "=" + words.Line(canary.Revision) + " --prefix --tail 100"
+	return &Action{Purpose: "To see the new version's logs", Command: "kubectl logs " + words.Reference(r.Namespace, args)}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -17,6 +18,8 @@ type Findings struct {
 	Verdict Badge
 	// Message explains the verdict if the metrics do not.
 	Message string
+	// Header has the titles of the columns Name, Canary, Stable and Verdict of Metrics.
+	Header  []string
 	Metrics []Metric
 	// Slices are those in which the canary does worst.
 	Slices []Slice
@@ -30,15 +33,23 @@ type Findings struct {
 // Metric is the result of one metric.
 type Metric struct {
 	Verdict Badge
-	// Headline reads like "Errors: 6.4% on v2, 0.1% on v1". Without values, it is the metric's name.
+	// Name includes the slice, if the values describe only one. Note qualifies them, or takes their place.
+	Name, Canary, Stable, Note string
+	// Headline is for displays without tables. It reads like "Errors: 6.4% on v2, 0.1% on v1".
+	// Without values, it is the metric's name.
 	Headline string
-	// Statistics has the reasoning and the counts, to be shown below Headline.
+	// Statistics has the reasoning and the counts, to be shown on request.
 	Statistics string
 }
 
 func (s *Subject) findings() Findings {
 	a := s.Analysis
 	f := Findings{Verdict: verdictBadge(a.Verdict), Slices: s.worstSlices(), IsEarlier: s.IsAnalysisFromEarlierStep()}
+	stable, canary := image.Names(s.Release.Images)
+	f.Header = printable([]string{"Metric", cmp.Or(canary, "Canary"), cmp.Or(stable, "Stable"), "Result"})
+	if s.LooksWorse() && a.Verdict != v1alpha1.VerdictFail {
+		f.Verdict = looksWorse
+	}
 	if a.Verdict == v1alpha1.VerdictPass && f.IsEarlier {
 		f.Verdict = Badge{"Earlier pass", ToneStable, "○"}
 	}
@@ -57,13 +68,7 @@ func (s *Subject) findings() Findings {
 		if isMissing && m.Verdict == a.Verdict {
 			m.Message = ""
 		}
-		if m.Message == "" || m.CanaryValue == "" { // Otherwise the message or the headline has the numbers.
-			m.Message += numbers(&m)
-		}
-		f.Metrics = append(f.Metrics, Metric{
-			Verdict: s.metricBadge(&m), Headline: words.Line(cmp.Or(words.Comparison(&m, s.Release.Images), m.Name)),
-			Statistics: words.Line(strings.TrimSpace(m.Message)),
-		})
+		f.Metrics = append(f.Metrics, s.metricOf(&m))
 	}
 	for _, n := range s.Release.Notices {
 		f.Notices = append(f.Notices, words.Line(n.Message))
@@ -71,8 +76,66 @@ func (s *Subject) findings() Findings {
 	return f
 }
 
-// needsDecision replaces the verdict of an analysis that holds the release.
-var needsDecision = Badge{"Needs a decision", ToneWait, "!"}
+func (s *Subject) metricOf(m *v1alpha1.MetricStatus) Metric {
+	row := Metric{
+		Verdict: s.metricBadge(m), Name: words.Join(" of ", words.Line(m.Name), words.Plain(m.Slice)),
+		Canary: words.Line(m.CanaryValue), Stable: words.Line(m.StableValue),
+		Note:     strings.Replace(words.Line(m.Note), "measured earlier", "stable measured earlier", 1),
+		Headline: words.Line(cmp.Or(words.Comparison(m, s.Release.Images), m.Name)), Statistics: words.Line(m.Message),
+	}
+	if m.Message == "" || m.CanaryValue == "" { // Otherwise the message has the numbers.
+		row.Statistics = strings.TrimSpace(row.Statistics + words.Line(numbers(m)))
+	}
+	switch {
+	case m.CanaryValue == "":
+		row.Note = cmp.Or(words.Line(m.Message), strings.Trim(row.Statistics, "()"))
+	case strings.HasSuffix(m.CanaryValue, "%") && m.Slice == "": // Beside other values, the counts are those of other events.
+		row.Canary, row.Stable = withNote(row.Canary, words.Line(m.Canary)), withNote(row.Stable, words.Line(m.Stable))
+	case m.CanaryP95 != "":
+		if m.Verdict == v1alpha1.VerdictFail || m.Verdict != v1alpha1.VerdictPass && (s.LooksWorse() || s.looksHarmful()) { // The percentile may not show why.
+			row.Note = words.Join("; ", words.Join(", stable ", row.Canary, row.Stable), row.Note)
+		}
+		row.Canary, row.Stable = "p95 "+words.Line(m.CanaryP95), "p95 "+words.Line(m.StableP95)
+	}
+	return row
+}
+
+// withNote appends a note in parentheses, unless either is empty.
+func withNote(text, note string) string {
+	if text == "" || note == "" {
+		return text
+	}
+	return text + " (" + note + ")"
+}
+
+// OmitRepeats removes from the other texts of v what its evidence shows, for a display that has both.
+func (v *View) OmitRepeats() {
+	var pairs []string
+	for i, row := range v.Evidence.Metrics {
+		m := &v.Analysis.Metrics[i]
+		if m.Decisive && m.CanaryValue != "" {
+			pairs = append(pairs, ". "+row.Headline, " because of the metric "+words.Line(m.Name))
+		}
+		if finding := words.Line(m.Name + ": " + m.Message); row.Verdict == needsDecision && !slices.ContainsFunc(v.Gates, gate.IsSkew) {
+			pairs = append(pairs, words.Capitalize(words.Sentence(finding)), "", ": "+finding, "")
+		}
+		if v.Release.StableFailing != "" && m.StableValue != "" {
+			pairs = append(pairs, " ("+words.Line(v.Release.StableFailing)+")", "")
+		}
+	}
+	// No row says why a metric with values is inconclusive.
+	if message := words.Headline(v.Analysis.Message); message != "" && len(v.Evidence.Metrics) > 0 && v.Analysis.Verdict != v1alpha1.VerdictInconclusive {
+		pairs = append(pairs, words.Because(message), "")
+	}
+	omit := strings.NewReplacer(pairs...).Replace
+	v.Headline, v.Detail = omit(v.Headline), strings.TrimSpace(omit(v.Detail))
+	for i := range v.StepGates {
+		v.StepGates[i].Text = omit(v.StepGates[i].Text)
+	}
+}
+
+// needsDecision replaces the verdict of an analysis that holds the release, and looksWorse of one that suspects it.
+var needsDecision, looksWorse = Badge{"Needs a decision", ToneWait, "!"}, Badge{"Looks worse", ToneWait, "?"}
 
 // metricBadge returns the verdict of a metric. A hold without findings may come from any metric that has not passed.
 func (s *Subject) metricBadge(m *v1alpha1.MetricStatus) Badge {
@@ -87,7 +150,7 @@ func (s *Subject) metricBadge(m *v1alpha1.MetricStatus) Badge {
 // IsAnalysisFromEarlierStep reports whether the recorded analysis belongs to an earlier step.
 func (s *Subject) IsAnalysisFromEarlierStep() bool {
 	since, end := s.Release.VerifiedAt, s.Analysis.WindowEnd
-	return s.Release.Stage == v1alpha1.StageProgressing && end != nil && (since == nil || end.Time.Before(since.Time))
+	return s.Release.Stage == v1alpha1.StageProgressing && end != nil && !s.looksHarmful() && (since == nil || end.Time.Before(since.Time))
 }
 
 // Evidence returns the analysis results of the current or failed release as lines of text.

@@ -97,7 +97,7 @@ func TestNotice(t *testing.T) {
 			event:  v1alpha1.EventWaiting,
 			want: Notice{
 				Headline: "shop/pay waits for approval sre-leads, 0 of 2",
-				Details:  []string{release + " It has had 25% of the traffic for 18m.", "errors: Pass (canary 8/742, stable 7/6690)"},
+				Details:  []string{release + " It has had 25% of the traffic for 18m.", "Errors: Pass (canary 8/742, stable 7/6690)"},
 				Commands: []Command{{"To approve", "kubectl weir approve pay sre-leads -n shop --release 7"}, {"To see more", why}},
 			},
 		},

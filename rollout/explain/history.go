@@ -30,6 +30,10 @@ func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 			}
 		}
 		result, approvers := string(h.Result), strings.Join(h.Approvers, ", ")
+		why := h.Message
+		if why == "" && h.Tag != "" && h.Result == v1alpha1.ResultPromoted {
+			why = "became the stable version"
+		}
 		if h.Bypassed {
 			result += " (bypassed)"
 		}
@@ -40,7 +44,7 @@ func History(history []v1alpha1.HistoryEntry, now time.Time) [][]string {
 			approvers = strings.TrimSpace(approvers + " (skipped: " + strings.Join(h.SkippedApprovals, ", ") + ")")
 		}
 		rows = append(rows, []string{
-			strconv.FormatInt(h.Number, 10), h.Revision, result, ended, took, words.Line(approvers), words.Line(words.Join(": ", h.Tag, h.Message)),
+			strconv.FormatInt(h.Number, 10), h.Revision, result, ended, took, words.Line(approvers), words.Line(words.Join(": ", h.Tag, why)),
 		})
 	}
 	return rows

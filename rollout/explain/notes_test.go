@@ -69,7 +69,7 @@ func TestUserFacingText(t *testing.T) {
 			},
 			want: []string{"failed 2 times in this release: OOMKilled.", "has not reached all stable pods", "has not passed the steps"},
 		},
-		"RollbackGoesOn":        {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Nothing to do"}},
+		"RollbackGoesOn":        {change: rollingBack(v1alpha1.ReasonRollingBack), want: []string{"Weir removes the canary's traffic"}, not: "Nothing to do"},
 		"RollbackWithoutReason": {change: rollingBack(""), want: []string{"kubectl weir watch"}, not: "Nothing to do"},
 		"RollbackNeedsPerson":   {change: rollingBack(v1alpha1.ReasonUnsupported), want: []string{"kubectl weir watch"}, not: "Nothing to do"},
 		"UnknownWeight": {

@@ -174,6 +174,9 @@ func (s *Subject) progress(now time.Time) string {
 
 // details returns the lines below the headline. For a fault, they begin with what has happened and the next step.
 func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
+	if event == v1alpha1.EventHeld && len(v.Evidence.Metrics) <= maxEvidence {
+		v.OmitRepeats()
+	}
 	lines := []string{v.releaseLine(event, v.now)}
 	fault := []string{words.Sentence(v.Headline), v.Detail}
 	if len(v.Actions) > 0 && v.Actions[0].Command == "" {
@@ -190,7 +193,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 		}
 		return slices.Concat(fault, []string{v.Evidence.Message}, lines, v.metrics(), abridged(v.differences()))
 	case v1alpha1.EventRolledBack:
-		if c := v.Release.Cause; v.NothingToDo && (c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded || c == v1alpha1.CauseUserAbort) {
+		if c := v.Release.Cause; v.goesOn() && (c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded || c == v1alpha1.CauseUserAbort) {
 			fault = []string{fault[0], revertOrFix, v.Detail} // No message follows when the rollback has ended.
 		}
 		if v.hasFailed() && v.Health != Down && !Unable(v.State) && !v.hasFault() { // Otherwise the headline is about something else.
@@ -250,12 +253,12 @@ func (v *View) finishedDetails() []string {
 
 // metrics returns the verdict and values of up to maxEvidence metrics, and of as many slices.
 func (v *View) metrics() (lines []string) {
-	for i, shown := range v.Evidence.Metrics {
-		if m := &v.Analysis.Metrics[i]; m.CanaryValue == "" {
-			lines = append(lines, fmt.Sprintf("%s: %s%s", m.Name, m.Verdict, numbers(m)))
-		} else {
-			lines = append(lines, shown.Headline+". "+shown.Verdict.Text+numbers(m))
+	for _, m := range v.Evidence.Metrics {
+		values := m.Canary
+		if m.Stable != "" {
+			values += " on " + v.Evidence.Header[1] + ", " + m.Stable + " on " + v.Evidence.Header[2]
 		}
+		lines = append(lines, words.Capitalize(m.Name)+": "+words.Join(". ", values, withNote(m.Verdict.Text, m.Note)))
 	}
 	return append(abridged(lines), abridged(v.SuspectSlices())...)
 }
@@ -287,6 +290,9 @@ func (v *View) commands(event v1alpha1.ReleaseEvent, gate string) (all []Command
 			actions = append(actions, v.takeBack()...)
 		}
 	default:
+	}
+	if v.Logs != nil && event == v1alpha1.EventHeld && v.looksHarmful() {
+		actions = append(actions, *v.Logs)
 	}
 	for _, a := range actions {
 		if a.Note != "" {

@@ -60,7 +60,7 @@ func (e *Explanation) Shares() []Share {
 		}
 		return shares
 	}
-	measured := Share{"measured", cmp.Or(x.Measured, "nothing yet")}
+	measured := Share{"measured", cmp.Or(x.Measured, "nothing at this weight")}
 	if x.MeasuredRequests > 0 {
 		measured.Value += fmt.Sprintf(" of %d requests", x.MeasuredRequests)
 	} else if x.NotMeasured != "" {
@@ -75,7 +75,7 @@ func (e *Explanation) Parts() []Part {
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: "Pods", Lines: e.Pods, IsProse: true},
-		{Title: "Class", Lines: e.Class.lines(), IsProse: true},
+		{Title: "Class", Lines: e.Class.Lines(), IsProse: true},
 		{Title: "Freezes and the queue", Lines: e.Waiting, IsProse: true},
 		{Title: "Problems", Lines: e.Obstacles},
 		{Title: pendingTitle, Lines: e.Pending},

@@ -1,9 +1,14 @@
 package explain_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/statustest"
@@ -38,6 +43,47 @@ func TestRealStatuses(t *testing.T) {
 	for _, badge := range want {
 		if !badges[badge] {
 			t.Errorf("no sample is a %s", badge)
+		}
+	}
+}
+
+// TestNothingToDo checks that each fault of a version, and each delay, takes those words out of every sample.
+func TestNothingToDo(t *testing.T) {
+	says := func(o explain.Object, now time.Time) bool {
+		return strings.Contains(fmt.Sprint(explain.SubjectOf(o).View(now).Actions), "Nothing to do")
+	}
+	for name, fault := range map[string]func(*explain.Subject, time.Time){
+		"Crash":      func(s *explain.Subject, _ time.Time) { s.Release.PodFailures.Count = 1 },
+		"LooksWorse": func(s *explain.Subject, _ time.Time) { s.Analysis.Reason = evidence.ReasonLooksWorse },
+		"BothFail":   func(s *explain.Subject, _ time.Time) { s.Analysis.Reason = evidence.ReasonStableFailsToo },
+		"NoData":     func(s *explain.Subject, _ time.Time) { s.Analysis.Verdict = v1alpha1.VerdictNoData },
+		"LateFailure": func(s *explain.Subject, _ time.Time) {
+			s.Release.Stage, s.Analysis.Verdict = v1alpha1.StageAdopting, v1alpha1.VerdictFail
+		},
+		"Rollback": func(s *explain.Subject, _ time.Time) { s.Release.Stage = v1alpha1.StageRollingBack },
+		"Overdue":  func(s *explain.Subject, now time.Time) { s.Wait.Until = &metav1.Time{Time: now.Add(-time.Hour)} },
+		"LateVerdict": func(s *explain.Subject, now time.Time) {
+			s.Wait.Reason, s.Wait.Until, s.Analysis.EstimatedTime = v1alpha1.WaitAnalysis, &metav1.Time{Time: now}, &metav1.Time{Time: now.Add(time.Hour)}
+		},
+	} {
+		tried := 0
+		for _, sample := range statustest.Samples(t) {
+			s := explain.SubjectOf(sample.Object())
+			if !says(s.Object, sample.Now) {
+				continue
+			}
+			if len(s.Alerts()) > 0 || sample.Rollout != nil && sample.Rollout.Status.Stable.Trouble != "" {
+				t.Errorf("%s: there is nothing to do for an unhealthy service", sample)
+			}
+			if s.Release.Stage.GoesUp() {
+				tried++
+				if fault(s, sample.Now); says(s.Object, sample.Now) {
+					t.Errorf("%s: there is nothing to do despite %s", sample, name)
+				}
+			}
+		}
+		if tried < 10 {
+			t.Fatalf("only %d samples have nothing to do", tried)
 		}
 	}
 }

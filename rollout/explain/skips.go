@@ -117,6 +117,11 @@ func (v *View) addPromotion(purpose, note string) {
 	v.addDecision(purpose, v1alpha1.ActionPromote, words.Join(" ", v.PromotionSkips(), note))
 }
 
+// addRarePromotion is like addPromotion, for a state that has better options if isRare is true.
+func (v *View) addRarePromotion(purpose string, isRare bool) {
+	v.add(Action{Purpose: purpose, Command: v.DecisionCommand("promote"), Note: v.PromotionSkips(), Decision: v1alpha1.ActionPromote, IsRare: isRare})
+}
+
 // mayExpedite reports whether expedite would end the wait.
 func (s *Subject) mayExpedite() bool {
 	return (s.WaitsForTurn() || s.waitsForTemplates()) && !s.IsLetGo && s.Applicable(v1alpha1.ActionExpedite, "") == nil

@@ -29,7 +29,7 @@ func (s *Subject) worstSlices() (all []Slice) {
 
 func sliceBadge(v v1alpha1.VerdictValue) Badge {
 	if v == v1alpha1.VerdictInconclusive {
-		return Badge{"Looks worse", ToneWait, "!"}
+		return looksWorse
 	}
 	return verdictBadge(v)
 }

@@ -23,8 +23,21 @@ type Standing struct {
 	Health Health
 	// NeedsPerson is true if only a person can end a fault or give an approval. A user's own pause does not count.
 	NeedsPerson bool
-	// NothingToDo is true if a release or a rollback is known to go on by itself.
+	// NothingToDo is true if both versions are healthy, and the release goes on by itself and is on time.
 	NothingToDo bool
+}
+
+// WhoActs says whether the state needs a person. It is empty for a stable service.
+func (s Standing) WhoActs() string {
+	switch {
+	case s.NeedsPerson, s.Status == v1alpha1.ReasonPaused:
+		return "a person must act"
+	case s.Group == GroupStable:
+		return ""
+	case s.NothingToDo, s.Group == GroupWaiting:
+		return "Weir acts next"
+	}
+	return "a person should look"
 }
 
 // Group orders subjects by urgency.
@@ -87,11 +100,19 @@ func (s *Subject) Standing(now time.Time) Standing {
 		st.Group = GroupUnderWay
 	}
 	if st.Group == GroupUnderWay && s.LooksWorse() {
-		st.Badge = Badge{"Looks worse", ToneWait, "?"}
+		st.Badge = looksWorse
 	}
 	st.NeedsPerson = st.Group == GroupNeedsPerson || st.Group == GroupFailed && s.State != v1alpha1.ReasonRollingBack && s.Wait.Reason != v1alpha1.WaitDeletion
-	st.NothingToDo = !st.NeedsPerson && s.isRoutine(now) && !s.LooksWorse()
+	st.NothingToDo = !st.NeedsPerson && s.isRoutine(now) && s.areVersionsHealthy() && (s.Wait.Reason != v1alpha1.WaitAnalysis || s.expectsVerdict())
 	return st
+}
+
+// areVersionsHealthy reports whether nothing speaks against either version, and no metrics are missing that could.
+func (s *Subject) areVersionsHealthy() bool {
+	hasTrouble := s.Release.PodFailures.Count > 0 && s.HasRelease() || s.rollout != nil && s.rollout.Status.Stable.Trouble != ""
+	a := s.Analysis
+	isInDoubt := a.Verdict == v1alpha1.VerdictNoData || a.Verdict == v1alpha1.VerdictFail || a.Reason == evidence.ReasonStableFailsToo
+	return s.health() == Healthy && !s.hasFailed() && !s.LooksWorse() && !hasTrouble && (!isInDoubt || !s.HasRelease())
 }
 
 func (s *Subject) health() Health {

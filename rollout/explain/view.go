@@ -41,6 +41,8 @@ type View struct {
 	Finished []string
 	// Actions begin with the next step. The others are further options.
 	Actions []Action
+	// Logs prints the logs of the canary's pods. It is nil if there are none.
+	Logs *Action
 
 	now time.Time
 }
@@ -82,6 +84,7 @@ func (s *Subject) View(now time.Time) *View {
 	}
 	if r := s.rollout; r != nil {
 		v.Warnings, v.Pods = slices.Concat(v.Warnings, s.IgnoredDefaults(), s.queueNotes(r, now), s.withdrawals()), printable(podNotes(r))
+		v.Logs = logsOf(r)
 	} else {
 		v.Obstacles, v.Finished = obstaclesOf(&s.ring.Status), s.describeFinished(now)
 		v.Checks = slices.DeleteFunc(slices.Clone(s.ring.Status.Checks), func(c v1alpha1.CassandraCheck) bool { return c.Result == v1alpha1.CheckPass })
@@ -113,10 +116,14 @@ func (v *View) leadWith(headline string, keep bool) {
 
 // SetControllerDown withdraws the promise that the release goes on by itself.
 func (v *View) SetControllerDown() {
-	if v.TimeLeft = ""; v.NothingToDo {
+	if v.TimeLeft = ""; v.goesOn() {
 		v.NothingToDo, v.Actions[0] = false, Action{Note: "Start Weir's controller."}
 	}
+	v.NeedsPerson = v.Group != GroupStable
 }
+
+// goesOn reports whether a release or a rollback is known to go on by itself.
+func (v *View) goesOn() bool { return !v.NeedsPerson && v.isRoutine(v.now) && !v.LooksWorse() }
 
 // finding says how the service has degraded.
 func (s *Subject) finding() string {

@@ -1199,6 +1199,11 @@ spec:
                             such as "8/742".
                           maxLength: 64
                           type: string
+                        canaryP95:
+                          description: canaryP95 estimates the 95th percentile of
+                            a Latency for the canary, such as "42ms" or ">250ms".
+                          maxLength: 64
+                          type: string
                         canaryValue:
                           description: canaryValue is the canary's result in the form
                             that is easiest to compare, such as "1.1%".
@@ -1217,8 +1222,8 @@ spec:
                           maxLength: 320
                           type: string
                         note:
-                          description: note qualifies the two values, as in "limit
-                            1%".
+                          description: note qualifies canaryValue and stableValue,
+                            as in "limit 1%".
                           maxLength: 256
                           type: string
                         slice:
@@ -1229,6 +1234,10 @@ spec:
                         stable:
                           description: stable is the value observed for the stable
                             version at the same time.
+                          maxLength: 64
+                          type: string
+                        stableP95:
+                          description: stableP95 is the same for the stable version.
                           maxLength: 64
                           type: string
                         stableValue:

@@ -26,9 +26,9 @@ func (s *session) approveCommand() *cobra.Command {
 	var selector selectorFlag
 	d := &decision{action: v1alpha1.ActionApprove}
 	c := &cobra.Command{
-		Use:   "approve NAME GATE | --gate GATE [-A] [-l SELECTOR]",
+		Use:   "approve NAME [GATE] | --gate GATE [-A] [-l SELECTOR]",
 		Short: "Approve a gate of the current release",
-		Long: `Approve a gate of the current release.
+		Long: `Approve a gate of the current release. Without GATE, it approves the only open gate of the spec.
 
 If the analysis holds a Rollout for a difference that is on purpose, approve the finding that
 'kubectl weir why' names, or the gate harm for whichever holds it now. The release continues at
@@ -48,7 +48,7 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 			case selector.parsed != nil && selector.parsed.Empty(): // It usually comes from an unset variable.
 				return usageError(cmd, errors.New("-l is empty: to approve regardless of labels, omit it"))
 			case d.gate == "":
-				return exactArgs("NAME", "GATE")(cmd, args)
+				return nameAndGate(cmd, args)
 			case len(args) > 0 || slices.ContainsFunc([]string{"release", "revision", "uid", "asked-at"}, d.flags.Changed):
 				return usageError(cmd, errors.New("--gate approves every Rollout that waits at the gate: for one release, write NAME GATE without --gate"))
 			case all && d.flags.Changed("namespace"):
@@ -60,8 +60,7 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 			if len(args) == 0 {
 				return s.approveAll(cmd.Context(), d, selector, all, yes, cmd.InOrStdin())
 			}
-			d.gate = args[1]
-			return s.decide(cmd.Context(), args[0], d)
+			return s.decide(cmd.Context(), d.takeGate(args), d)
 		},
 	}
 	d.bind(c, "reason to record with the decision")
@@ -70,6 +69,35 @@ approves exactly the releases that it listed. It leaves out CassandraRollouts.`,
 	c.Flags().VarP(&selector, "selector", "l", "with --gate, approve only Rollouts with these labels")
 	c.Flags().BoolVarP(&yes, "yes", "y", false, "with --gate, do not ask for confirmation")
 	return c
+}
+
+// nameAndGate validates the arguments NAME [GATE].
+func nameAndGate(cmd *cobra.Command, args []string) error {
+	if len(args) < 2 {
+		return exactArgs("NAME")(cmd, args)
+	}
+	return exactArgs("NAME", "GATE")(cmd, args)
+}
+
+// takeGate stores the GATE of such arguments, and returns the NAME. An empty GATE is not an omitted one.
+func (d *decision) takeGate(args []string) string {
+	if d.omitsGate = len(args) < 2; !d.omitsGate {
+		d.gate = args[1]
+	}
+	return args[0]
+}
+
+// resolveGate completes the gate. A finding or a ring's own gate must be named, because it accepts a risk.
+func (d *decision) resolveGate(s *explain.Subject) error {
+	switch open := s.PendingApprovals(); {
+	case !d.omitsGate:
+		d.gate = s.GateToApprove(d.gate)
+	case len(open) == 1 && s.Occasion(open[0]) == 0 && s.FindingGate() == "":
+		d.gate = open[0]
+	default:
+		return fmt.Errorf("GATE is missing: %s shows what %s waits for", words.Command("why", s.Reference()), s.Title)
+	}
+	return nil
 }
 
 // approveAll approves the releases that wait at a gate. One failure does not stop the others.

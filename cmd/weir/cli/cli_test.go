@@ -50,10 +50,10 @@ func TestErrors(t *testing.T) {
 			args:   []string{"status"},
 			want:   "NAME is missing: see 'weir status --help'",
 		},
-		"MissingGate": {
+		"ApprovalWithoutName": {
 			reason: "the error names only the missing argument",
-			args:   []string{"approve", "web"},
-			want:   "GATE is missing: see 'weir approve --help'",
+			args:   []string{"approve"},
+			want:   "NAME is missing: see 'weir approve --help'",
 		},
 		"TooMany": {
 			reason: "the error quotes the extra argument",
@@ -102,7 +102,7 @@ func TestErrors(t *testing.T) {
 		},
 		"PlanWithoutRate": {
 			reason: "the request rate is required",
-			args:   []string{"plan", "web"},
+			args:   []string{"plan", "-f", "-"},
 			want:   "--rate is missing: say how many requests a second the workload gets",
 		},
 		"PlanBaseline": {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 func (s *session) rejectCommand() *cobra.Command {
 	d := &decision{action: v1alpha1.ActionReject}
 	c := &cobra.Command{
-		Use:   "reject NAME GATE --reason WHY",
+		Use:   "reject NAME [GATE] --reason WHY",
 		Short: "Reject a gate, which rolls the release back",
 		Long: `Reject a gate, which rolls the release back.
 
@@ -27,13 +28,12 @@ In a Cassandra ring, only the updated nodes of the current datacenter go back. F
 datacenters keep the new template: 'kubectl weir why' says how to take them back.`,
 		Example: `  # Roll back, and tell the authors why
   kubectl weir reject web sre-leads --reason "the migration has not run"`,
-		Args: exactArgs("NAME", "GATE"),
+		Args: nameAndGate,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if d.reason == "" {
 				return errors.New("a rejection needs --reason: those who made the change will read it")
 			}
-			d.gate = args[1]
-			return s.decide(cmd.Context(), args[0], d)
+			return s.decide(cmd.Context(), d.takeGate(args), d)
 		},
 	}
 	d.bind(c, "reason to show to the authors of the change")
@@ -173,10 +173,9 @@ func (s *session) decide(ctx context.Context, name string, d *decision) error {
 // record creates an Approval for the latest release of subject and prints a confirmation. The Approval
 // names that release, so it cannot apply to a later release.
 func (s *session) record(ctx context.Context, c client.Client, subject *explain.Subject, d *decision) (*v1alpha1.Approval, error) {
-	if err := d.check(subject); err != nil {
+	if err := cmp.Or(d.check(subject), d.resolveGate(subject)); err != nil {
 		return nil, err
 	}
-	d.gate = subject.GateToApprove(d.gate)
 	if err := subject.Applicable(d.action, d.gate); err != nil {
 		return nil, err
 	}

@@ -118,7 +118,7 @@ func TestVersionedWhy(t *testing.T) {
 		s, out := v.start(t, v1alpha1.ReasonStable)
 		report, err := inspect.ReadReport(t.Context(), s.api, s.Subject, fixture.Noon)
 		if err == nil {
-			err = render.Why(out, report, "", fixture.Noon)
+			err = render.Why(out, report, "", true, fixture.Noon)
 		}
 		if err != nil {
 			t.Fatalf("%+v: %v", v, err)

@@ -40,7 +40,7 @@ func (s *session) planCommand() *cobra.Command {
 		service  = plan.Service{}
 	)
 	c := &cobra.Command{
-		Use:   "plan NAME|-f FILE --rate REQUESTS",
+		Use:   "plan NAME|-f FILE [--rate REQUESTS]",
 		Short: "Estimate how long a release takes and which faults it can detect",
 		Long: `Estimate how long each step takes for a good version, and the smallest fault that it can
 detect. The command runs the real analysis on a simulated service with the given request
@@ -79,7 +79,7 @@ holds and the time that the nodes last took to start.`,
 		},
 	}
 	c.Flags().StringArrayVarP(&files, "filename", "f", nil, "a file or folder with a Rollout, its class, its Namespace and its templates, or - for standard input, instead of NAME; may be repeated")
-	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests per second that the workload receives")
+	c.Flags().Float64Var(&service.Rate, "rate", 0, "requests per second that the workload receives (default for NAME: as in its latest release)")
 	c.Flags().Var(&baseline, "baseline", "share of requests that normally fail")
 	c.Flags().Int32Var(&service.Replicas, "replicas", 0, "number of pods (default: the workload's replicas, or 10 if the files do not have them)")
 	c.Flags().DurationVar(&service.Scrape, "scrape-interval", plan.DefaultScrape, "time between two scrapes of a pod")
@@ -87,13 +87,15 @@ holds and the time that the nodes last took to start.`,
 	return c
 }
 
+var errNoRate = errors.New("--rate is missing: say how many requests a second the workload gets")
+
 // validatePlanArgs validates the arguments and flags of the plan command.
 func validatePlanArgs(names, files []string, service plan.Service) error {
 	switch {
 	case len(names)+min(len(files), 1) != 1:
 		return errors.New("give either the NAME of a Rollout in the cluster, or files with -f")
-	case !(service.Rate > 0) || math.IsInf(service.Rate, 1):
-		return errors.New("--rate is missing: say how many requests a second the workload gets")
+	case !(service.Rate >= 0) || math.IsInf(service.Rate, 1), service.Rate == 0 && len(files) > 0:
+		return errNoRate
 	case service.Scrape < time.Second:
 		return errors.New("--scrape-interval must be at least 1s")
 	case service.Replicas < 0:
@@ -108,6 +110,9 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 		r, err := s.rollout(ctx, names[0])
 		if err := cmp.Or(err, r.ClassErr); err != nil {
 			return nil, err
+		}
+		if service.Rate = cmp.Or(service.Rate, float64(r.Rollout.Status.Release.RequestsPerHour)/time.Hour.Seconds()); service.Rate == 0 {
+			return nil, fmt.Errorf("%w: no release has measured that, but 'kubectl weir check' does", errNoRate)
 		}
 		cluster, _, err := s.cluster(prometheusFlags{})
 		if err != nil {

@@ -2,11 +2,13 @@ package cli
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -15,6 +17,7 @@ import (
 type decision struct {
 	action       v1alpha1.ApprovalAction
 	gate, reason string
+	omitsGate    bool
 
 	// The preconditions describe the release that the user saw. Each applies only if its flag is set.
 	flags            *pflag.FlagSet
@@ -33,7 +36,7 @@ func (d *decision) bindPreconditions(c *cobra.Command) {
 	d.flags = c.Flags()
 	d.flags.Int64Var(&d.release, "release", 0, "refuse unless this is the number of the latest release")
 	d.flags.StringVar(&d.revision, "revision", "", "refuse unless the latest release is at this revision")
-	d.flags.StringVar(&d.uid, "uid", "", "refuse unless this is the UID of the Rollout or CassandraRollout")
+	d.flags.StringVar(&d.uid, "uid", "", "refuse unless this is the UID of the Rollout or CassandraRollout, or its first 8 characters")
 	if d.action == v1alpha1.ActionApprove || d.action == v1alpha1.ActionReject {
 		d.flags.Int64Var(&d.askedAt, "asked-at", 0, "refuse unless Weir's own gate of a CassandraRollout asked at this Unix time")
 	}
@@ -65,7 +68,7 @@ func (d *decision) check(s *explain.Subject) error {
 		release, revision = next, waiting
 	}
 	switch {
-	case d.flags.Changed("uid") && d.uid != string(s.UID):
+	case d.flags.Changed("uid") && d.uid != string(s.UID) && (len(d.uid) < render.ShortUID || !strings.HasPrefix(string(s.UID), d.uid)):
 		return fmt.Errorf("--uid %s: %s has UID %s, so the command is for another cluster or for an object that was deleted. Nothing was changed: check your context",
 			d.uid, s.Title, s.UID)
 	case d.flags.Changed("release") && d.release != release:

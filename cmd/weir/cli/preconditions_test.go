@@ -70,3 +70,40 @@ func TestRevertBeforeFirstRelease(t *testing.T) {
 		}
 	}
 }
+
+func TestShortUID(t *testing.T) {
+	r := &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{UID: "3f9c01b2-77aa-4c1e-9d0e-5b1a2c3d4e5f"}}
+	for uid, matches := range map[string]bool{string(r.UID): true, "3f9c01b2": true, "3f9c01b3": false, "3f9c": false, "": false} {
+		d := &decision{action: v1alpha1.ActionPromote}
+		d.bind(&cobra.Command{}, "")
+		if err := d.flags.Set("uid", uid); err != nil {
+			t.Fatal(err)
+		}
+		if err := d.check(explain.SubjectOf(r)); (err == nil) != matches {
+			t.Errorf("--uid %q: got %v", uid, err)
+		}
+	}
+}
+
+func TestOmittedGate(t *testing.T) {
+	open := func(name string) v1alpha1.GateStatus {
+		return v1alpha1.GateStatus{Type: v1alpha1.GateApproval, Name: name, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: fixture.Noon}}
+	}
+	for name, tc := range map[string]struct {
+		args        []string
+		gates, risk []v1alpha1.GateStatus
+		want        string
+	}{
+		"OnlyGate":      {args: []string{"shop"}, gates: []v1alpha1.GateStatus{open("dba")}, want: "dba"},
+		"UnsetVariable": {args: []string{"shop", ""}, gates: []v1alpha1.GateStatus{open("dba")}},
+		"TwoGates":      {args: []string{"shop"}, gates: []v1alpha1.GateStatus{open("dba"), open("sre")}},
+		"Risk":          {args: []string{"shop"}, risk: []v1alpha1.GateStatus{open(v1alpha1.GateRepaired)}},
+	} {
+		ring, d := fixture.Ring(), &decision{action: v1alpha1.ActionApprove}
+		ring.Status.Release.Gates, ring.Status.Release.SafetyGates = tc.gates, tc.risk
+		d.takeGate(tc.args)
+		if err := d.resolveGate(explain.SubjectOf(ring)); d.gate != tc.want {
+			t.Errorf("%s: got the gate %q and %v, want %q", name, d.gate, err, tc.want)
+		}
+	}
+}

@@ -89,7 +89,7 @@ func (s statefulRelease) views(t *testing.T) string {
 	if err := errors.Join(err, shot.Err); err != nil {
 		t.Fatal(err)
 	}
-	if err := errors.Join(render.Why(s.out, report, "", fixture.Noon), render.ChangeLog(s.out, "")(shot, fixture.Noon), render.History(s.out, s.Subject, fixture.Noon)); err != nil {
+	if err := errors.Join(render.Why(s.out, report, "", true, fixture.Noon), render.ChangeLog(s.out, "")(shot, fixture.Noon), render.History(s.out, s.Subject, fixture.Noon)); err != nil {
 		t.Fatal(err)
 	}
 	return s.printed.String()
@@ -126,7 +126,7 @@ func TestStatefulSetViews(t *testing.T) {
 	approver := newStatefulRelease(interceptor.Funcs{List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
 		return apierrors.NewForbidden(corev1.Resource("pods"), "", errors.New("no"))
 	}})
-	fixture.WantTexts(t, approver.views(t), "Missing permissions: - cannot list the pods", "web-b | 0/2 ready", "No permission to read them")
+	fixture.WantTexts(t, approver.views(t), "No access cannot list the pods", "web-b | 0/2 ready", "No permission to read them")
 }
 
 func TestStatefulSetWithKeptPods(t *testing.T) {

@@ -56,7 +56,7 @@ func showAll(t *testing.T, empty client.WithWatch, o explain.Object, now time.Ti
 		t.Fatal(err)
 	}
 	var why, watch, status, fleet strings.Builder
-	if err := errors.Join(render.Why(&why, report, "", now), render.ChangeLog(&watch, "")(shot, now), render.Status(&status, report.View, now), render.Fleet(&fleet, counts)); err != nil {
+	if err := errors.Join(render.Why(&why, report, "", true, now), render.ChangeLog(&watch, "")(shot, now), render.Status(&status, report.View, now), render.Fleet(&fleet, counts)); err != nil {
 		t.Fatal(err)
 	}
 	header, rows := render.List{Kind: s.Kind}.States([]*explain.Subject{s}, now)
@@ -88,8 +88,8 @@ func TestUnhealthyServiceShowsEverywhere(t *testing.T) {
 		if strings.TrimSpace(got.get) != "web "+tc.word {
 			t.Errorf("get shows %q, want %s without a verdict", got.get, tc.word)
 		}
-		fixture.WantTexts(t, got.why, "shop/web is "+tc.word+". "+finding+". Next step:")
-		fixture.WantTexts(t, got.watch, "shop/web "+tc.badge+" Status "+finding)
+		fixture.WantTexts(t, got.why, "shop/web "+tc.badge+" a person must act Status "+finding)
+		fixture.WantTexts(t, got.watch, "shop/web "+tc.badge+" a person must act Status "+finding)
 		fixture.WantTexts(t, got.status, tc.word+": "+finding)
 		fixture.WantTexts(t, got.fleet, tc.fleet)
 	}

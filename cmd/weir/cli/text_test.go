@@ -33,7 +33,7 @@ func TestUserTextIsSanitized(t *testing.T) {
 	_, jsonErr := printObject(&asJSON, formatJSON, text)
 	s := &session{out: &out}
 	if err := errors.Join(yamlErr, jsonErr, render.Table(&out, header, append(rows, []string{text})), render.History(&out, shot.Subject, fixture.Noon),
-		render.Why(&out, report, "", fixture.Noon), render.Status(&out, report.View, fixture.Noon), render.ChangeLog(&out, "")(shot, fixture.Noon),
+		render.Why(&out, report, "", true, fixture.Noon), render.Status(&out, report.View, fixture.Noon), render.ChangeLog(&out, "")(shot, fixture.Noon),
 		s.printf("%s %v\n", text, errors.New(text))); err != nil {
 		t.Fatal(err)
 	}

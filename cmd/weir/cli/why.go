@@ -11,6 +11,7 @@ import (
 
 func (s *session) whyCommand() *cobra.Command {
 	var out format
+	var details bool
 	c := &cobra.Command{
 		Use:   "why NAME",
 		Short: "Explain what a Rollout is waiting for and what you can do",
@@ -32,9 +33,10 @@ func (s *session) whyCommand() *cobra.Command {
 			if done, err := printObject(s.out, out, report); done {
 				return err
 			}
-			return render.Why(s.out, report, s.clusterFlags(), time.Now())
+			return render.Why(s.out, report, s.clusterFlags(), details, time.Now())
 		},
 	}
 	c.Flags().VarP(&out, "output", "o", "json or yaml")
+	c.Flags().BoolVar(&details, "details", false, "also print the statistics, the class, and all gates and options")
 	return c
 }

@@ -25,12 +25,15 @@ type metricsView struct {
 
 // metricsOf returns the cached plots of the latest release without waiting. An open page gets newer
 // plots when it polls.
-func (d *dashboard) metricsOf(ctx context.Context, r *v1alpha1.Rollout) *metricsView {
+func (d *dashboard) metricsOf(ctx context.Context, r *v1alpha1.Rollout, steps []time.Time) *metricsView {
 	if d.API == nil && d.Prometheus == nil {
 		return nil
 	}
 	known, ok := d.curves.Of(ctx, r)
-	view := &metricsView{Plots: known.Plots, Note: known.Problem, OfStep: r.Spec.IsStatefulSet()}
+	view := &metricsView{Note: known.Problem, OfStep: r.Spec.IsStatefulSet()}
+	for _, p := range known.Plots {
+		view.Plots = append(view.Plots, p.WithSteps(steps))
+	}
 	if len(known.Plots) > 0 && (known.Problem != "" || d.now().Sub(known.ReadAt) > maxPlotAge) {
 		view.StaleSince = &known.ReadAt
 	}

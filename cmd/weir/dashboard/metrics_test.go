@@ -216,7 +216,7 @@ func TestStalePlots(t *testing.T) {
 	}
 	plots := func() string {
 		var b strings.Builder
-		if err := d.pages.ExecuteTemplate(&b, "plots", d.metricsOf(t.Context(), objects[0].(*v1alpha1.Rollout))); err != nil {
+		if err := d.pages.ExecuteTemplate(&b, "plots", d.metricsOf(t.Context(), objects[0].(*v1alpha1.Rollout), nil)); err != nil {
 			t.Fatal(err)
 		}
 		return b.String()

@@ -90,6 +90,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	if d.controller.outage() != "" {
 		s.SetControllerDown()
 	}
+	s.OmitRepeats()
 	view := &releaseView{
 		View: s.View, Choices: d.choices(ctx, s, s.Buttons()), Changes: d.changesOf(ctx, s), History: historyOf(s, now),
 		Gates: slices.DeleteFunc(slices.Clone(s.StepGates), func(g explain.Gate) bool { return g.Type == v1alpha1.GateApproval }),
@@ -101,6 +102,8 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 	for _, c := range view.Choices {
 		view.refuse(c.Refusal)
 	}
+	timeline, decisions := d.timelineOf(ctx, s)
+	view.Timeline, view.Approvals = timeline, approvalsOf(s, decisions)
 	switch r := s.Object.(type) {
 	case *v1alpha1.Rollout:
 		e := s.Explain(now)
@@ -109,7 +112,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		}
 		view.Pods = d.podsOf(ctx, s, r, &e)
 		e.Evidence, e.Next, e.Warnings = nil, nil, nil
-		view.Traffic, view.Metrics, view.Parts = trafficOf(&e), d.metricsOf(ctx, r), e.Parts()
+		view.Traffic, view.Metrics, view.Parts = trafficOf(&e), d.metricsOf(ctx, r, timeline.steps), e.Parts()
 	case *v1alpha1.CassandraRollout:
 		view.Ring, view.Parts = ringOf(r, s.Obstacles), (&explain.Ring{Checks: s.Checks}).Parts()
 	}
@@ -118,8 +121,6 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		view.Undo = undo
 		view.refuse(refusal)
 	}
-	timeline, decisions := d.timelineOf(ctx, s)
-	view.Timeline, view.Approvals = timeline, approvalsOf(s, decisions)
 	p := d.newPage("release", s.Title+": "+s.Badge.Text)
 	p.Release, p.Path = view, s.path()
 	return p

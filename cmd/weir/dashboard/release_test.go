@@ -169,7 +169,7 @@ func TestEvidenceTable(t *testing.T) {
 	}}
 	r.Status.Release.Notices = []v1alpha1.Notice{{Message: "memory: twice as much"}}
 	text := visit(t, r).reads(payPage)
-	inOrder(t, text, "Evidence", "5m ago", "before this step", "Errors: 0.11% on 1.5.0, 0.07% on 1.4.2", "below the limit</p>", "Pass", "twice as much")
+	inOrder(t, text, "Evidence", "5m ago", "before this step", "1.5.0</th>", "1.4.2</th>", "errors", "0.11%", "0.07%", "Pass", "<summary>Statistics", "below the limit</p>", "twice as much")
 	if n := strings.Count(text, "below the limit"); n != 1 {
 		t.Errorf("the finding appears %d times", n)
 	}

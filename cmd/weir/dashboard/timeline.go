@@ -31,6 +31,8 @@ type timelineView struct {
 	Open, Folded []entry
 	Omitted      int
 	Notes        []string
+	// steps has the times at which steps began, as far as their Events are left.
+	steps []time.Time
 }
 
 type entry struct {
@@ -68,6 +70,11 @@ func (d *dashboard) timelineOf(ctx context.Context, s *subject) (view timelineVi
 		view.Notes = []string{unread("decisions", "list on approvals", approvalsErr), unread("Events", "list on events", eventsErr)}
 	}
 	all := entriesOf(s, decisions, events, d.now())
+	for i := range events {
+		if e := &events[i]; e.Reason == "StepStarted" {
+			view.steps = append(view.steps, cmp.Or(e.EventTime.Time, e.LastTimestamp.Time))
+		}
+	}
 	open, kept := min(len(all), openEntries), min(len(all), maxEntries)
 	view.Open, view.Folded, view.Omitted = all[:open], all[open:kept], len(all)-kept
 	return view, decisions

@@ -31,7 +31,7 @@ func awaitFinding(f *framework.Fixture, version string) string {
 	why := f.Weir(0, framework.Carol, "why", framework.Name)
 	f.T.Log(why)
 	offer := regexp.MustCompile(`kubectl weir approve \S+ (finding-\w+)`).FindStringSubmatch(why)
-	if offer == nil || !strings.Contains(why, "redirected") || strings.Contains(why, "No failure:") {
+	if offer == nil || strings.Count(why, "redirected") != 1 || !strings.Contains(why, "Needs a decision") {
 		f.T.Fatal("why does not ask for a decision about the redirects")
 	}
 	return offer[1]

@@ -60,7 +60,7 @@ func releaseToTwoPods(t *testing.T, namespace, later string) (*framework.Fixture
 // expectWhy checks the output of kubectl weir why.
 func expectWhy(f *framework.Fixture, parts ...string) {
 	f.T.Helper()
-	out := f.Weir(0, framework.Admin, "why", framework.Name)
+	out := f.Weir(0, framework.Admin, "why", framework.Name, "--details")
 	for _, text := range parts {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 			f.T.Errorf("why does not say %q:\n%s", text, out)

@@ -2,7 +2,7 @@ package apps
 
 import (
 	"net/http"
-	"strings"
+	"regexp"
 	"testing"
 
 	"github.com/weir-dev/weir/e2e/framework"
@@ -32,7 +32,7 @@ func TestBrokenEndpoint(t *testing.T) {
 
 	why := s.Weir(0, framework.Admin, "why", framework.Name)
 	for name, text := range map[string]string{"why": why, "the chat": chat.AwaitMessage(t, " back release 1")} {
-		if t.Log(text); !strings.Contains(strings.Join(strings.Fields(text), " "), "Errors of "+endpoint+": 100%") {
+		if t.Log(text); !regexp.MustCompile(`[Ee]rrors of ` + regexp.QuoteMeta(endpoint) + `:? +100%`).MatchString(text) {
 			t.Errorf("%s does not name %s", name, endpoint)
 		}
 	}

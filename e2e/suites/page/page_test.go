@@ -80,7 +80,7 @@ func (b *browser) checkReleases() {
 	want := map[string]map[string][]string{
 		"checkout": {
 			"#next-step": {"kubectl weir approve checkout"},
-			"#evidence":  {"Errors: 0% on v2.15.0, 0% on v2.14.0", "Pass"},
+			"#evidence":  {"v2.15.0", "v2.14.0", "errors", "0%", "Pass"},
 			"#traffic":   {"75%", "25%"},
 			"#pods":      {"v2.14.0", "4 of 4 ready, 0 restarts", "v2.15.0"},
 			"#changes":   {"WALLET_PAYMENTS"},
@@ -120,7 +120,7 @@ func (b *browser) checkFindings() {
 	b.evaluate(`
 		document.body.appendChild(document.createElement("button")).style.cssText = "min-height: 0; height: 30px; min-width: 200vw";
 		Object.assign(document.body.appendChild(document.createElement("p")), { textContent: "2026-01-02T03:04:05Z" }).style.color = "#333";
-		Object.assign(document.body.appendChild(document.createElement("div")), { id: "evidence", className: "card", innerHTML: "<ul><li><b>1</b></ul>" })
+		Object.assign(document.body.appendChild(document.createElement("div")), { id: "evidence", className: "card", innerHTML: "<b>1</b>" })
 			.firstChild.style.marginLeft = "100vw"`)
 	found := b.findings()
 	for _, want := range []string{"button-name", "color-contrast", "too small", "wider than the window", "timestamp", "outside its card"} {

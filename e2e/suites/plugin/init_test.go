@@ -27,7 +27,7 @@ func TestFirstRelease(t *testing.T) {
 	w.expect("kubectl weir init "+args+" 2>&1 | grep -c 'changes the metrics' || true", `^0`)
 
 	w.Push("v2", map[string]string{"ERROR_RATE": "0.3"})
-	w.expect("kubectl weir watch shop --until-end || echo exit $?", `(?s)Rolled back.*Errors: .*% bad`)
+	w.expect("kubectl weir watch shop --until-end || echo exit $?", `(?s)Rolled back.*errors .*%.* Fail`)
 
 	w.run(`kubectl patch wro shop --type merge -p '{"spec":{"analysis":null}}'`)
 	w.expect("kubectl weir check "+args+" || echo exit $?", `(?s)Fail +analysis +No analysis.*exit 3`)

@@ -118,7 +118,7 @@ func TestKubectlConventions(t *testing.T) {
 
 	w.expect("kubectl weir --version", "^"+regexp.QuoteMeta(w.run("kubectl weir version"))+"$")
 	w.expect("kubectl weir --help", `See releases:\n +dashboard`)
-	w.expect(w.manual("kubectl weir why web"), `(?s)^(conventions/shop is Stable.*){5}`)
+	w.expect(w.manual("kubectl weir why web"), `(?s)^(conventions/shop  Stable.*){5}`)
 	w.expect("kubectl weir get -o name", "^"+w.run("kubectl get rollouts -o name")+"$")
 	w.expect("kubectl weir -n conventions get sts/db -o name", `^rollout.weir.dev/orders\n$`)
 	w.addRollout("second", "db")

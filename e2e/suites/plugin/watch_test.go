@@ -17,7 +17,7 @@ import (
 )
 
 // watchApproval matches the whole command that watch offers for the gate sre-leads.
-const watchApproval = `^kubectl weir approve \w+ sre-leads -n \S+ --release 1 --uid [0-9a-f-]{36}`
+const watchApproval = `^kubectl weir approve \w+ sre-leads -n \S+ --release 1 --uid [0-9a-f]{8}$`
 
 // TestWatchTerminal checks that there is one picture, whatever happens to the terminal. It pauses the API server.
 func TestWatchTerminal(t *testing.T) {
@@ -109,7 +109,7 @@ func TestWatchRelease(t *testing.T) {
 	movie.captureUntil(recorded, watchApproval)
 
 	r := f.Await("the approval", framework.InState(v1alpha1.ReasonWaitingForApproval))
-	picture := []string{title, `^Steps +✓ 25% ─ ! 50% ─ ○ 100%`, `^Traffic +█{10}░{10} canary 50%`, `^Evidence +Pass +Errors: 0% on v2, 0% on v1`, watchApproval}
+	picture := []string{title, `^Steps +✓ 25% ─ ! 50% ─ ○ 100%`, `^Traffic +█{10}░{10} canary 50%`, `^ +errors +0% \(0/\d+\) +0% \(0/\d+\) +Pass`, watchApproval}
 	for _, pod := range append(f.PodsOf(r.Status.Stable.Revision), f.PodsOf(r.Status.Canary.Revision)...) {
 		picture = append(picture, fmt.Sprintf("✓ %s +%s +0 restarts", pod.Name, corev1.PodRunning))
 	}

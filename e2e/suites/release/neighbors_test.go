@@ -73,7 +73,7 @@ func TestCanaryReplicaSet(t *testing.T) {
 	if set.Labels["team"] != "a" || metav1.GetControllerOf(&set) != nil {
 		t.Errorf("the ReplicaSet has the labels %v and the owners %v", set.Labels, set.OwnerReferences)
 	}
-	if out := f.Weir(0, framework.Admin, "why", framework.Name); !regexp.MustCompile(`Change: variable PASSWORD of shop, by \S+\n`).MatchString(out) {
+	if out := f.Weir(0, framework.Admin, "why", framework.Name); !regexp.MustCompile(`Change +variable PASSWORD of shop, by \S+\n`).MatchString(out) {
 		t.Errorf("why does not name the variable alone:\n%s", out)
 	}
 }

@@ -120,5 +120,5 @@ func TestHTTPExample(t *testing.T) {
 
 	f.Push("v3", map[string]string{"FAILS_ORDERS": "true"})
 	f.Await("the rollback", framework.RolledBack(2))
-	says(f, "Failed-orders: 0.1 with ")
+	says(f, "failed-orders 0.1 Fail")
 }

@@ -24,7 +24,7 @@ func TestMain(m *testing.M) {
 func says(f *framework.Fixture, text string) {
 	f.T.Helper()
 	f.Eventually("the Rollout to say "+text, func(ctx context.Context) error {
-		out, _, err := f.CLI(ctx, framework.Admin, "why", framework.Name)
+		out, _, err := f.CLI(ctx, framework.Admin, "why", framework.Name, "--details")
 		if err == nil && !strings.Contains(strings.Join(strings.Fields(out), " "), text) {
 			err = fmt.Errorf("it says: %s", out)
 		}

@@ -86,11 +86,11 @@ func plottable(templates []metrics.Template) (kept []metrics.Template, others []
 		for _, m := range all {
 			switch {
 			case m.Type == v1alpha1.MetricNeighbors:
-				others = append(others, evaluate.Curve{Name: m.Name, Missing: "calls to neighbors are not plotted: see the evidence below"})
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "calls to neighbors are not plotted: see the evidence"})
 			case m.Type == v1alpha1.MetricCounters:
-				others = append(others, evaluate.Curve{Name: m.Name, Missing: "counters are not plotted: see the evidence below"})
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "counters are not plotted: see the evidence"})
 			case metrics.SourceType(m) != v1alpha1.SourcePrometheus:
-				others = append(others, evaluate.Curve{Name: m.Name, Missing: "only metrics from Prometheus are plotted: see the evidence below"})
+				others = append(others, evaluate.Curve{Name: m.Name, Missing: "only metrics from Prometheus are plotted: see the evidence"})
 			default:
 				t.Spec.Metrics = append(t.Spec.Metrics, m)
 			}
@@ -116,6 +116,9 @@ func (r *Reader) query(ctx context.Context, known *release, rollout *v1alpha1.Ro
 	}
 	if err != nil {
 		return nil, err
+	}
+	for _, g := range rollout.Status.Release.Gates {
+		request.Holding = append(request.Holding, g.Findings...)
 	}
 	return r.evaluator.CurvesAt(ctx, request, evaluate.Thresholds(rollout.Status.Analysis.Metrics))
 }

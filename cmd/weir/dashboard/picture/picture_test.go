@@ -133,3 +133,11 @@ func TestPlot(t *testing.T) {
 		t.Errorf("a level: -want, +got:\n%s%+v", diff, levels)
 	}
 }
+
+func TestSteps(t *testing.T) {
+	p := Of(curveOf(judge.Errors, 0.01, window(0, 500, 0, 900), window(0, 500, 0, 900)), time.UTC)
+	got := p.WithSteps([]time.Time{noon.Add(-time.Hour), noon.Add(time.Minute), noon.Add(time.Hour)}).Lines[len(p.Lines):]
+	if diff := cmp.Diff([]Line{{"step", "M190 8L190 146", "a step begins"}}, got); diff != "" {
+		t.Errorf("-want, +got:\n%s", diff)
+	}
+}

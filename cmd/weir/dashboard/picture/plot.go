@@ -5,6 +5,7 @@ package picture
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -41,6 +42,27 @@ type Plot struct {
 	Title  string
 	Header []string
 	Rows   [][]string
+
+	start, end time.Time
+}
+
+// x returns the horizontal position of t.
+func (p Plot) x(t time.Time) float64 {
+	return left + (right-left)*float64(t.Sub(p.start))/float64(p.end.Sub(p.start))
+}
+
+// WithSteps returns p with a vertical line at each of the times at which a step began.
+func (p Plot) WithSteps(times []time.Time) Plot {
+	line := Line{Class: "step", Text: "a step begins"}
+	for _, t := range times {
+		if t.After(p.start) && t.Before(p.end) {
+			line.Path += path{{p.x(t), upper}, {p.x(t), lower}}.String()
+		}
+	}
+	if line.Path != "" {
+		p.Lines = append(slices.Clone(p.Lines), line)
+	}
+	return p
 }
 
 // Label is an axis label.
@@ -61,16 +83,14 @@ func Of(c *evaluate.Curve, zone *time.Location) Plot {
 	u := unitOf(c, highest)
 	s := scaleOf(lowest, highest, u)
 	end := c.Start.Add(time.Duration(len(c.Windows)) * c.Step)
-	x := func(t time.Time) float64 {
-		return left + (right-left)*float64(t.Sub(c.Start))/float64(end.Sub(c.Start))
-	}
+	p.start, p.end = c.Start, end
 	var canary, stable, limit, low, high path
 	for _, at := range points {
-		canary.add(x(at.end), at.canary, s)
-		stable.add(x(at.end), at.stable, s)
-		limit.add(x(at.end), at.limit, s)
-		low.add(x(at.end), at.low, s)
-		high.add(x(at.end), at.high, s)
+		canary.add(p.x(at.end), at.canary, s)
+		stable.add(p.x(at.end), at.stable, s)
+		limit.add(p.x(at.end), at.limit, s)
+		low.add(p.x(at.end), at.low, s)
+		high.add(p.x(at.end), at.high, s)
 	}
 	newest := figuresOf(points[len(points)-1], c.Kind, u)
 	clock := "15:04"

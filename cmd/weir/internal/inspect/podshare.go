@@ -12,7 +12,6 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/sets"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -52,9 +51,7 @@ func readPodShare(ctx context.Context, c client.Client, namespace string, pods p
 		share.services = append(share.services, s.Name)
 		share.weight = max(share.weight, shareOf(canary, listed))
 		if ready := pods.ready(s.Spec.Selector); share.late == "" && !maps.Equal(listed, ready) {
-			isReady, isListed := sets.KeySet(ready), sets.KeySet(listed)
-			share.late = fmt.Sprintf("Service/%s: pods that are ready and not in its EndpointSlices yet: %d; not ready and still in them: %d",
-				s.Name, isReady.Difference(isListed).Len(), isListed.Difference(isReady).Len())
+			share.late = "Service " + s.Name + " is still catching up with pods that have started or stopped"
 		}
 	}
 	return share, nil
@@ -151,7 +148,7 @@ func (p *Pods) splitByPods(ctx context.Context, c client.Client, r *v1alpha1.Rol
 		text += " behind Service " + strings.Join(share.services, ", ")
 	}
 	if share.late != "" {
-		text += "; not all of them get traffic as they should: " + share.late
+		text += ", but " + share.late
 	}
 	return text, nil
 }

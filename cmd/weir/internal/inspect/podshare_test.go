@@ -98,14 +98,14 @@ func TestPodShare(t *testing.T) {
 			objects: []client.Object{
 				pod("a", "old", true), pod("x", "wnew", true), service("web", "web"), slice("web-1", "web", "a"),
 			},
-			want: podShare{services: []string{"web"}, late: "Service/web: pods that are ready and not in its EndpointSlices yet: 1; not ready and still in them: 0"},
+			want: podShare{services: []string{"web"}, late: "Service web is still catching up with pods that have started or stopped"},
 		},
 		"StillListed": {
 			reason: "a terminating pod with an endpoint is reported as lag",
 			objects: []client.Object{
 				pod("a", "old", true), terminating(pod("x", "wnew", true)), service("web", "web"), slice("web-1", "web", "a", "x"),
 			},
-			want: podShare{services: []string{"web"}, weight: 5000, late: "Service/web: pods that are ready and not in its EndpointSlices yet: 0; not ready and still in them: 1"},
+			want: podShare{services: []string{"web"}, weight: 5000, late: "Service web is still catching up with pods that have started or stopped"},
 		},
 		"NotReady": {
 			reason: "a pod that is not ready gets no traffic",
@@ -121,7 +121,7 @@ func TestPodShare(t *testing.T) {
 				service("web", "web"), slice("web-1", "web", "a", "x"),
 				service("admin", "web"), slice("admin-1", "admin", "x"),
 			},
-			want: podShare{services: []string{"admin", "web"}, weight: 10000, late: "Service/admin: pods that are ready and not in its EndpointSlices yet: 1; not ready and still in them: 0"},
+			want: podShare{services: []string{"admin", "web"}, weight: 10000, late: "Service admin is still catching up with pods that have started or stopped"},
 		},
 		"Others": {
 			reason: "Services of other workloads, of Weir and without a selector do not count",

@@ -9,15 +9,10 @@ import (
 )
 
 // printReport prints text without unprintable characters. On a terminal, it highlights the state in the
-// first line, and the headings of sections.
+// first line.
 func printReport(w io.Writer, state explain.Standing, text string) error {
 	palette, lines := terminal.PaletteFor(w), strings.Split(Multiline(text).String(), "\n")
 	lines[0] = strings.Replace(lines[0], state.Status, palette.Paint(toneStyle(state.Badge.Tone), state.Status), 1)
-	for i := 1; i < len(lines); i++ {
-		if lines[i-1] == "" && strings.HasSuffix(lines[i], ":") {
-			lines[i] = palette.Paint(terminal.Bold, lines[i])
-		}
-	}
 	_, err := io.WriteString(w, strings.Join(lines, "\n"))
 	return err
 }

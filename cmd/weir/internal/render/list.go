@@ -3,6 +3,7 @@ package render
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -52,10 +53,17 @@ func (l List) States(subjects []*explain.Subject, now time.Time) (header []strin
 			if state.Health != explain.Healthy && !s.HasRelease() {
 				verdict = "" // It predates the fault.
 			}
-			cells = []string{s.Release.Position, r.Status.Exposure.Configured, r.Status.Exposure.Measured, string(verdict)}
+			x := r.Status.Exposure
+			if !s.Release.Stage.GoesUp() {
+				x.Measured = "" // It predates the weight.
+			}
+			if s.Release.Stage == v1alpha1.StageAdopting && x.Configured == "0%" {
+				x.Configured = "" // The new version serves through the stable Service.
+			}
+			cells = []string{s.Release.Position, x.Configured, x.Measured, string(verdict)}
 			wide = slices.Insert(wide, 0, workload, r.Status.Stable.Revision, r.Status.Canary.Revision)
 		}
-		cells = slices.Concat([]string{s.Name, state.Status}, cells, []string{s.WaitingFor(now), age(now, s.CreationTimestamp.Time)})
+		cells = slices.Concat([]string{s.Name, state.Status}, cells, []string{waitingFor(s, now), age(now, s.CreationTimestamp.Time)})
 		rows = append(rows, l.row(s.Namespace, cells, wide...))
 	}
 	return header, rows
@@ -73,6 +81,14 @@ func (l List) Waiters(waiters []inspect.Waiter, now time.Time) (header []string,
 		rows = append(rows, l.row(w.Namespace, []string{w.Name, w.Status, what, age(now, w.WaitingSince())}, message(w.Subject, now)))
 	}
 	return l.row("NAMESPACE", []string{"NAME", "STATUS", "WAITING FOR", "SINCE"}, "MESSAGE"), rows
+}
+
+// waitingFor returns the wait in words that neither read as a result nor need cutting.
+func waitingFor(s *explain.Subject, now time.Time) string {
+	if s.Wait.Reason == v1alpha1.WaitTimedOut && s.FindingGate() != "" {
+		return "a decision: see 'kubectl weir why'"
+	}
+	return strings.Replace(s.WaitingFor(now), "analysis Pass", "the analysis to pass", 1)
 }
 
 // message returns the message of the condition that matters most.

@@ -1,6 +1,7 @@
 package render
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -15,6 +16,15 @@ func headline(v *explain.View, now time.Time) string {
 		return v.Headline + " (" + end + ")."
 	}
 	return words.Sentence(v.Headline)
+}
+
+// position says how far the release is.
+func position(v *explain.View) string {
+	where := words.Join(" ", v.Datacenter, v.Updated)
+	if where == "" && v.Release.Position != "" {
+		where = "step " + v.Release.Position
+	}
+	return words.Join(", ", fmt.Sprint("release ", v.Release.Number), where)
 }
 
 // gateText describes a gate, given when it ends.
@@ -42,7 +52,7 @@ func shareNotes(x v1alpha1.ExposureStatus, byPods bool) (notes []string) {
 // asOf dates the metrics, because the controller does not record every evaluation.
 func asOf(e *explain.Findings, now time.Time) string {
 	switch {
-	case e.AsOf.IsZero(), len(e.Metrics) == 0:
+	case e.AsOf.IsZero():
 		return ""
 	case e.IsEarlier:
 		return "as of " + age(now, e.AsOf) + " ago, before this step"

@@ -30,9 +30,9 @@ func TestWhyRelated(t *testing.T) {
 	}{
 		"Chain": {
 			[]client.Object{fixture.Successor("worker", "web", v1alpha1.PredecessorWaiting), fixture.Successor("web", "api", v1alpha1.PredecessorRolledBack), api}, 2,
-			[]string{"v2 waits for Rollout api. - shop/api is RolledBack at step 1/3. v2 was rolled back.", "kubectl weir why web -n shop", "kubectl weir expedite worker"},
+			[]string{"v2 waits for Rollout api. shop/api is RolledBack at step 1/3. v2 was rolled back.", "kubectl weir why web -n shop", "kubectl weir expedite worker"},
 		},
-		"RolledBack":   {[]client.Object{fixture.Successor("web", "api", v1alpha1.PredecessorRolledBack), api}, 1, []string{"Next step: - Fix Rollout api first"}},
+		"RolledBack":   {[]client.Object{fixture.Successor("web", "api", v1alpha1.PredecessorRolledBack), api}, 1, []string{"Next Fix Rollout api first"}},
 		"Cycle":        {[]client.Object{fixture.Successor("web", "api", v1alpha1.PredecessorCycle), fixture.Successor("api", "web", v1alpha1.PredecessorCycle)}, 1, nil},
 		"Remote":       {[]client.Object{remote, api}, 0, []string{"from reading Rollout api in cluster us"}},
 		"Simultaneous": {[]client.Object{web, api}, 1, []string{"Rollout api began a release within a minute", "add {name: api} to spec.releaseAfter of web"}},
@@ -50,7 +50,7 @@ func TestWhyRelated(t *testing.T) {
 				t.Fatal(err)
 			}
 			var out strings.Builder
-			if err := Why(&out, report, "", now); err != nil || len(report.Facts.Related) != tc.related {
+			if err := Why(&out, report, "", false, now); err != nil || len(report.Facts.Related) != tc.related {
 				t.Errorf("got %q, %v, want %d related releases", report.Facts.Related, err, tc.related)
 			}
 			fixture.WantTexts(t, out.String(), tc.want...)

@@ -64,21 +64,13 @@ func wrapLines(text string, width int) []string {
 	return terminal.Fill(items, " ", width)
 }
 
-// writeItem writes an indented paragraph after a mark, unless it is empty.
-func writeItem(b *strings.Builder, mark, text string) {
-	for _, line := range wrapLines(text, textWidth) {
-		writef(b, "  %s %s\n", mark, line)
-		mark = " "
-	}
-}
-
 // Section writes a list of wrapped paragraphs under a title, unless the list is empty.
 func Section(b *strings.Builder, title string, paragraphs ...string) {
 	if len(paragraphs) > 0 {
 		writef(b, "\n%s:\n", title)
 	}
 	for _, text := range paragraphs {
-		writeItem(b, "-", text)
+		writef(b, "  - %s\n", Multiline(strings.Join(wrapLines(text, textWidth), "\n    ")))
 	}
 }
 

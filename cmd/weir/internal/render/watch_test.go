@@ -60,7 +60,7 @@ func TestWatchFitsAnySize(t *testing.T) {
 	}{
 		"Rollout": {crowdedSnapshot(fixture.Noon), "kubectl weir approve web sre -n shop --release 2", []string{
 			"✕ web-b-bad CrashLoopBackOff 3 restarts", "199/200 ready", "Traffic █░", "canary 1% · the target is 5%", "not confirmed yet",
-			"Pass Errors: 0.1% on the canary, 0.2% on stable", "before this step", "more calls to db", "the weights are not confirmed",
+			"errors 0.1% 0.2% Pass", "before this step", "more calls to db", "the weights are not confirmed",
 		}},
 		"Ring": {snapshotOf(ring), "kubectl weir approve wcr/shop next", []string{
 			"us-1 · 1/2 up", "1 updated ✕ c-r2-0 down old 5.0.4", "↻ d-1 restarting", "? d-0 unknown", "has received nothing", "no preStop hook",
@@ -156,5 +156,33 @@ func TestUserTextGetsNoPreconditions(t *testing.T) {
 	}
 	if view := watchText(r); strings.Count(view, "--release 1") != 1 {
 		t.Errorf("watch shows %q", view)
+	}
+}
+
+func TestChangeLogPrintsWhatHasChanged(t *testing.T) {
+	var out strings.Builder
+	log := ChangeLog(&out, "")
+	for _, tc := range []struct{ state, measured, want, not string }{
+		{v1alpha1.ReasonWaitingForApproval, "24%", "kubectl weir approve", "26%"},
+		{v1alpha1.ReasonWaitingForApproval, "24%", "", "shop/web"},
+		{v1alpha1.ReasonWaitingForApproval, "26%", "measured 26%", "kubectl weir approve"},
+		{v1alpha1.ReasonHeld, "26%", "measured 26%", "24%"},
+	} {
+		r := fixture.Rollout(tc.state, "It waits.", waitingForApproval)
+		r.Status.Exposure.Measured = tc.measured
+		out.Reset()
+		if err := log(snapshotOf(r), fixture.Noon); err != nil || !strings.Contains(out.String(), tc.want) || strings.Contains(out.String(), tc.not) {
+			t.Errorf("%+v: got %v and:\n%s", tc, err, &out)
+		}
+	}
+}
+
+func TestListShowsNoOutdatedShare(t *testing.T) {
+	for stage, want := range map[v1alpha1.Stage]string{v1alpha1.StageProgressing: "0%,1%", v1alpha1.StageAborted: "0%,", v1alpha1.StageAdopting: ","} {
+		r := fixture.Rollout(v1alpha1.ReasonReleasing, "", nil)
+		r.Status.Release.Stage, r.Status.Exposure = stage, v1alpha1.ExposureStatus{Configured: "0%", Measured: "1%"}
+		if _, rows := (List{}).States([]*explain.Subject{explain.SubjectOf(r)}, fixture.Noon); strings.Join(rows[0][3:5], ",") != want {
+			t.Errorf("%s: got %q, want the weight and share %q", stage, rows[0], want)
+		}
 	}
 }

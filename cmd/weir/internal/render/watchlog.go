@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,7 +13,8 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// ChangeLog returns a function that prints a snapshot as plain text if it differs from the previous one.
+// ChangeLog returns a function that prints snapshots as plain text. While the state stays the same, it prints only
+// the sections that have changed.
 func ChangeLog(w io.Writer, clusterFlags string) func(inspect.Snapshot, time.Time) error {
 	var last inspect.Snapshot
 	var lastState explain.Badge
@@ -21,15 +24,23 @@ func ChangeLog(w io.Writer, clusterFlags string) func(inspect.Snapshot, time.Tim
 			state = shot.Subject.Standing(now).Badge
 		}
 		// Both texts are for the same time, so a countdown is no change. A release that becomes overdue is one.
-		text := logText(shot, clusterFlags, now)
-		if state == lastState && text == logText(last, clusterFlags, now) {
+		text, before := logText(shot, clusterFlags, now), logText(last, clusterFlags, now)
+		switch sections, old := logSection.FindAllString(text, -1), logSection.FindAllString(before, -1); {
+		case state != lastState, len(sections) < len(old): // Only the whole view shows that a warning is gone.
+		case text == before:
 			return nil
+		default:
+			changed := slices.DeleteFunc(sections[1:], func(s string) bool { return slices.Contains(old, s) })
+			text = strings.Join(append(sections[:1], changed...), "\n")
 		}
 		last, lastState = shot, state
 		_, err := fmt.Fprintf(w, "%s %s\n\n", now.Format(time.TimeOnly), text)
 		return err
 	}
 }
+
+// logSection matches a line with the indented lines and the commands below it.
+var logSection = regexp.MustCompile(`.+(\n[^A-Z].*)*`)
 
 // asciiSymbols replaces the view's symbols for logs, whose encoding is unknown.
 var asciiSymbols = strings.NewReplacer("█", "#", "░", "-", "─", "-", "·", "|", "✓", "+", "✕", "x", "●", "*", "○", "o", "↻", ">", "↔", "~", "…", "...")
@@ -40,7 +51,7 @@ func logText(s inspect.Snapshot, clusterFlags string, now time.Time) string {
 	if s.Err != nil {
 		s.Subject = nil // The log has the old data already.
 	}
-	v := view{Snapshot: s, clusterFlags: clusterFlags, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt, reasons: true}}
+	v := view{Snapshot: s, clusterFlags: clusterFlags, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt}}
 	v.draw()
 	return asciiSymbols.Replace(strings.Join(v.lines, "\n"))
 }

@@ -23,18 +23,23 @@ func (v *view) draw() {
 	}
 	v.release = v.Subject.View(v.now)
 	v.release.SetPlan(v.Plan)
-	v.heading()
+	v.release.OmitRepeats()
+	if v.Outage != "" {
+		v.release.SetControllerDown()
+	}
+	v.heading(v.Outage, v.Outdated())
 	v.status()
+	v.paragraphs("Pods", v.release.Pods...)
 	v.steps()
 	switch r := v.Subject.Object.(type) {
 	case *v1alpha1.Rollout:
 		v.traffic(r)
-		v.gates()
+		v.gates(v.release.StepGates)
 		v.versionLines()
 		v.evidence()
 	case *v1alpha1.CassandraRollout:
 		v.paragraphs("Finished", v.release.Finished...)
-		v.gates()
+		v.gates(v.release.StepGates)
 		v.datacenters(r)
 		v.evidence()
 		v.paragraphs("Checks", checkLines(v.release)...)
@@ -67,20 +72,21 @@ func (v *view) drawStale() {
 	v.nextAt = len(v.lines)
 }
 
-func (v *view) heading() {
+// heading draws the state, and the warnings that the controller is down or that a newer status is due.
+func (v *view) heading(outage, outdated string) {
 	s := v.release
-	parts := []string{v.paint(terminal.Bold, s.Namespace+"/"+s.Name), v.badge(s.Badge)}
+	parts := []string{v.paint(terminal.Bold, s.Namespace+"/"+s.Name), v.badge(s.Badge), s.WhoActs()}
 	if s.HasRelease() {
-		parts = append(parts, v.Paint(terminal.Faint, fmt.Sprintf("release %d", s.Release.Number)))
+		parts = append(parts, v.paint(terminal.Faint, position(s)))
 	}
-	if s.TimeLeft != "" && v.Outage == "" {
+	if s.TimeLeft != "" {
 		parts = append(parts, v.Paint(terminal.Faint, "time left: "+s.TimeLeft))
 	}
 	v.lines = terminal.Fill(parts, "  ", v.width)
 	v.gap()
 	v.section("Warning")
-	v.prose("", terminal.Bad, v.Outage)
-	v.prose("", terminal.Plain, v.Outdated())
+	v.prose("", terminal.Bad, outage)
+	v.prose("", terminal.Plain, outdated)
 }
 
 // status draws what has happened, what was changed, and the warnings.
@@ -94,7 +100,7 @@ func (v *view) status() {
 	if s.HasRelease() {
 		v.paragraphs("Change", s.Change())
 	}
-	for _, line := range slices.Concat(s.Warnings, s.Pods) {
+	for _, line := range s.Warnings {
 		v.paragraphs("Warning", line)
 	}
 	if v.ClassErr != nil {
@@ -140,9 +146,9 @@ func (v *view) traffic(r *v1alpha1.Rollout) {
 	v.facts(facts...)
 }
 
-func (v *view) gates() {
+func (v *view) gates(gates []explain.Gate) {
 	v.section("Gates")
-	for _, g := range v.release.StepGates {
+	for _, g := range gates {
 		until := g.Until.Relative(v.now)
 		if g.Type == v1alpha1.GateHold && until != "" { // Count down in seconds.
 			until = g.Until.At.Sub(v.now).Round(time.Second).String() + " left"
@@ -151,30 +157,12 @@ func (v *view) gates() {
 	}
 }
 
-// evidence draws the verdict and the values of each metric, and the notices.
-func (v *view) evidence() {
-	e := &v.release.Evidence
-	v.gap()
-	v.section("Evidence")
-	for _, m := range e.Metrics {
-		v.prose(v.badge(m.Verdict)+"  ", terminal.Plain, m.Headline)
-		if v.reasons || m.Verdict.Tone == explain.ToneBad {
-			v.prose("  ", terminal.Faint, m.Statistics)
-		}
-	}
-	if v.reasons || len(e.Metrics) == 0 {
-		v.prose("", terminal.Faint, e.Message)
-	}
-	v.prose("", terminal.Faint, asOf(e, v.now))
-	v.paragraphs("Noticed", e.Notices...)
-}
-
 // next draws the actions unless all is well. It leaves out those that follow the approvals.
 func (v *view) next() {
 	v.gap()
 	v.nextAt = len(v.lines)
 	s := v.release
-	if (s.Group == explain.GroupUnderWay && !s.LooksWorse() || s.Group == explain.GroupStable) && s.Wait.Remedy == "" {
+	if s.NothingToDo || s.Group == explain.GroupStable && s.Wait.Remedy == "" {
 		return
 	}
 	actions := s.Actions
@@ -182,6 +170,17 @@ func (v *view) next() {
 		if a.Decision == v1alpha1.ActionApprove {
 			actions = s.Actions[:i+1]
 		}
+	}
+	v.actions(actions)
+}
+
+// ShortUID is the number of characters of a UID that commands have on a terminal.
+const ShortUID = 8
+
+// actions draws the actions and the way to the logs. Each command has a line of its own.
+func (v *view) actions(actions []explain.Action) {
+	if logs := v.release.Logs; logs != nil {
+		actions = append(slices.Clip(actions), *logs)
 	}
 	v.section("Next")
 	for _, a := range actions {
@@ -194,6 +193,7 @@ func (v *view) next() {
 			text = a.Purpose + ", run the command below. " + a.Note
 		}
 		v.prose("", terminal.Wait, text)
-		v.lines = append(v.lines, v.paint(terminal.Bold, a.CommandWith(v.clusterFlags)))
+		uid := string(v.release.UID)
+		v.lines = append(v.lines, v.paint(terminal.Bold, strings.Replace(a.CommandWith(v.clusterFlags), "--uid "+uid, "--uid "+uid[:min(len(uid), ShortUID)], 1)))
 	}
 }

@@ -4,69 +4,70 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
+	"github.com/weir-dev/weir/cmd/weir/internal/terminal"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// Why prints what has happened and the next step, then the facts, and last the other options. It appends
-// clusterFlags to each command.
-func Why(w io.Writer, r *inspect.Report, clusterFlags string, now time.Time) error {
-	var b strings.Builder
-	writef(&b, "%s\n", r.Overview())
-	for _, text := range []string{r.Outage, r.Outdated, headline(r.View, now), r.Detail} {
-		if text != "" {
-			writef(&b, "%s\n", Wrapped(text))
-		}
+// briefHeight is the number of lines above which a brief report has no empty ones.
+const briefHeight = 20
+
+// Why prints what is happening, the evidence and what to do, in the layout of the live view. It appends clusterFlags
+// to each command. withDetails adds the statistics, the class, and all gates and options.
+func Why(w io.Writer, r *inspect.Report, clusterFlags string, withDetails bool, now time.Time) error {
+	v := view{
+		release: r.View, Palette: terminal.PaletteFor(w), clusterFlags: clusterFlags, now: now, width: textWidth,
+		detail: detail{proseLines: math.MaxInt, statistics: withDetails, spacing: true},
 	}
-	first := min(len(r.Actions), 1)
-	if r.Group == explain.GroupStable { // There is nothing to choose from.
-		first = len(r.Actions)
+	r.OmitRepeats()
+	v.heading(r.Outage, r.Outdated)
+	v.status()
+	v.paragraphs("Related", r.Facts.Related...)
+	v.paragraphs("Finished", r.Finished...)
+	v.paragraphs("Traffic", strings.Join(traffic(r), " "))
+	v.gates(slices.DeleteFunc(slices.Clone(r.StepGates), func(g explain.Gate) bool { return !withDetails && addsNothing(g, r.View) }))
+	v.paragraphs("Pods", r.Facts.Pods...)
+	v.paragraphs("Waiting", r.Facts.Waiting...)
+	v.paragraphs("Problems", r.Facts.Obstacles...)
+	v.paragraphs("Pending", r.Facts.Pending...)
+	v.paragraphs("No access", r.Facts.Unseen...)
+	if withDetails {
+		v.paragraphs("Class", r.Facts.Class.Lines()...)
 	}
-	writeActions(&b, "Next step", r.Actions[:first], clusterFlags)
-	Section(&b, "Related releases", r.Facts.Related...)
-	if r.HasRelease() && r.Change() != "" {
-		writef(&b, "\nChange: %s\n", r.Change())
+	v.evidence()
+	v.paragraphs("Checks", checkLines(r.View)...)
+	v.gap()
+	v.actions(slices.DeleteFunc(slices.Clone(r.Actions), func(a explain.Action) bool { return a.IsRare && !withDetails }))
+	v.prose("", terminal.Plain, r.Denied)
+	if !withDetails && r.HasRelease() {
+		v.prose("", terminal.Faint, "For the statistics and all options, add --details.")
 	}
-	Section(&b, explain.FinishedTitle, r.Finished...)
-	Section(&b, "Traffic", traffic(r)...)
-	if len(r.StepGates) > 0 {
-		b.WriteString("\n" + explain.GatesTitle + ":\n")
+	if !withDetails && len(v.lines) > briefHeight {
+		v.lines = slices.DeleteFunc(v.lines, func(line string) bool { return line == "" })
 	}
-	for _, g := range r.StepGates {
-		writef(&b, "  %-8s %s\n", g.State, gateText(g, g.Until.Relative(now)))
-	}
-	writeEvidence(&b, r.View, now)
-	Section(&b, "Checks", checkLines(r.View)...)
-	rest := r.Facts
-	rest.Warnings, rest.Evidence, rest.Next = r.Warnings, nil, nil
-	for _, part := range rest.Parts() {
-		Section(&b, part.Title, part.Lines...)
-	}
-	writeActions(&b, "Other options", r.Actions[first:], clusterFlags)
-	if r.Denied != "" {
-		writef(&b, "\n%s\n", Wrapped(r.Denied))
-	}
-	return printReport(w, r.Standing, b.String())
+	_, err := io.WriteString(w, strings.TrimSpace(strings.Join(v.lines, "\n"))+"\n")
+	return err
 }
 
-// writeActions writes a section in which each command has a line of its own.
-func writeActions(b *strings.Builder, title string, actions []explain.Action, clusterFlags string) {
-	if len(actions) > 0 {
-		writef(b, "\n%s:\n", title)
+// addsNothing reports whether a gate has passed without remark, or the status says all about it.
+func addsNothing(g explain.Gate, v *explain.View) bool {
+	switch {
+	case g.State == v1alpha1.GatePassed:
+		return g.Reason == ""
+	case g.Type == v1alpha1.GateHold:
+		return g.Name == "" && v.Wait.Reason == v1alpha1.WaitHold
+	case g.Type == v1alpha1.GateAnalysis:
+		return v.Wait.Reason == v1alpha1.WaitMissingData || v.Wait.Reason == v1alpha1.WaitTimedOut && v.Wait.Gate == g.Name
 	}
-	for _, a := range actions {
-		if a.Command == "" {
-			writeItem(b, "-", a.Note)
-			continue
-		}
-		writeItem(b, "-", a.Purpose+", run:")
-		writef(b, "      %s\n", a.CommandWith(clusterFlags))
-		writeItem(b, " ", a.Note)
-	}
+	isAwaited := v.Wait.Reason == v1alpha1.WaitApproval && len(g.Approvers) == 0 || v.Wait.Reason == v1alpha1.WaitJob && !g.Until.At.IsZero()
+	return isAwaited && v.Wait.Gate == g.Name
 }
 
 // traffic describes the canary's share, and how it was measured.
@@ -78,7 +79,7 @@ func traffic(r *inspect.Report) (lines []string) {
 		}
 		share := fmt.Sprintf("%s is set to %s of the %s", cmp.Or(r.Canary, "The canary"), cmp.Or(x.Configured, "an unknown share"), whole)
 		lines = append(lines, words.Join("; ", append([]string{share}, shareNotes(x, r.Facts.ByPods)...)...)+".")
-		if x.MeasuredRequests > 0 {
+		if x.MeasuredRequests > 0 && !r.Evidence.IsEarlier {
 			lines = append(lines, fmt.Sprintf("It got %s of %d %s.", x.Measured, x.MeasuredRequests, events))
 		} else if x.NotMeasured != "" && !r.Facts.ByPods {
 			lines = append(lines, "Its share is not measured because "+words.Sentence(x.NotMeasured))
@@ -88,21 +89,4 @@ func traffic(r *inspect.Report) (lines []string) {
 		lines = append(lines, r.Facts.Split+".")
 	}
 	return lines
-}
-
-// writeEvidence writes the result of each metric, with its statistics below it.
-func writeEvidence(b *strings.Builder, v *explain.View, now time.Time) {
-	e := &v.Evidence
-	if e.Message != "" || len(e.Metrics) > 0 {
-		writef(b, "\n%s:\n", words.Join(", ", "Evidence", asOf(e, now)))
-	}
-	writeItem(b, "-", e.Message)
-	for _, m := range e.Metrics {
-		writeItem(b, "-", m.Headline)
-		writeItem(b, " ", words.Join(": ", m.Verdict.Text, m.Statistics))
-	}
-	for _, line := range v.SuspectSlices() {
-		writeItem(b, "-", line)
-	}
-	Section(b, "Noticed", e.Notices...)
 }

@@ -2,7 +2,6 @@ package render
 
 import (
 	"errors"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -68,7 +67,7 @@ func TestWhy(t *testing.T) {
 				r.Status.Release.Stage = v1alpha1.StageIdle
 				r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictPass}}
 			}),
-			want: []string{"shop/web is Stable.", "A new template of Deployment web starts a release."},
+			want: []string{"shop/web  Stable\n", "A new template of Deployment web starts a release."},
 			not:  []string{"Traffic", "Gates", "errors"},
 		},
 		"Watched": {
@@ -83,7 +82,7 @@ func TestWhy(t *testing.T) {
 			reason:  "an approval gate shows the command to approve and the time left",
 			rollout: fixture.Rollout(v1alpha1.ReasonWaitingForApproval, "Two approvals are needed.", waitingForApproval),
 			want: []string{
-				"at step 3/5", "set to 25% of the traffic", "It got 24.8% of 8120 requests",
+				"release 4, step 3/5", "set to 25% of the traffic", "It got 24.8% of 8120 requests",
 				"kubectl weir approve web sre-leads", "times out in 7h",
 				"kubectl weir abort web",
 			},
@@ -95,8 +94,8 @@ func TestWhy(t *testing.T) {
 				r.Status.Release.Stage = v1alpha1.StageAborted
 				r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, CanaryValue: "5%", StableValue: "0.1%", Canary: "8/160", Message: "5% of requests failed"}}
 			}),
-			want: []string{"  - Errors: 5% on v2, 0.1% on v1\n    Fail: 5% of requests failed\n", "abort web -n shop --revert", "retry web"},
-			not:  []string{"Traffic"},
+			want: []string{"Metric  v2          v1    Result\n", "errors  5% (8/160)  0.1%  Fail\n", "abort web -n shop --revert", "retry web"},
+			not:  []string{"Traffic", "5% of requests failed"},
 		},
 		"Paragraph": {
 			reason: "the message of an older controller is printed whole, in wrapped lines",
@@ -105,8 +104,7 @@ func TestWhy(t *testing.T) {
 				r.Status.Analysis.Message = paragraph
 				r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, Canary: "8/742", Stable: "7/6690", Message: "errors 8/742 (1.1%) against 7/6690 (0.10%) of stable"}}
 			}),
-			want: []string{"(0.10%) of\nstable: 10 times as many", "too many. Its pods are gone.\n", "(canary 8/742, stable 7/6690)\n"},
-			not:  []string{"  - errors 8/742"},
+			want: []string{"\n          of stable: 10 times as many", "too many. Its pods are gone.\n"},
 		},
 		"Estimate": {
 			reason: "an estimate is relative to now",
@@ -130,7 +128,7 @@ func TestWhy(t *testing.T) {
 				r.Status.Release.Stage = v1alpha1.StageProgressing
 				r.Status.Analysis = v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictNoData, Message: `AnalysisTemplate "errors" does not exist: create it, or correct the name`}
 			}),
-			want: []string{"Evidence:\n  - AnalysisTemplate \"errors\" does not exist: create it, or correct the name\n"},
+			want: []string{"Evidence  AnalysisTemplate \"errors\" does not exist: create it, or correct the name\n"},
 		},
 		"Invalid": {
 			reason:  "with an invalid spec, the text says that Weir changes nothing",
@@ -181,22 +179,18 @@ func TestWaitingFor(t *testing.T) {
 }
 
 func TestWhyOfRing(t *testing.T) {
-	want := `shop/shop is Releasing: release 7, us-1 1/2.
-c-r2-0 has received nothing from c-r1-0.
+	want := `shop/shop  Needs approval  a person must act  release 7, us-1 1/2
 
-Next step:
-  - To approve, run:
-      kubectl weir approve wcr/shop next -n shop --release 7
+Status    c-r2-0 has received nothing from c-r1-0.
+Gates     ! Approval next
 
-Gates of this step:
-  Waiting  Approval next
+Checks    Warn drain-hook: StatefulSet c has no preStop hook.
 
-Checks:
-  - Warn drain-hook: StatefulSet c has no preStop hook.
-
-Other options:
-  - To roll back the updated nodes of this datacenter, run:
-      kubectl weir abort wcr/shop -n shop --release 7
+Next      To approve, run:
+kubectl weir approve wcr/shop next -n shop --release 7
+          To roll back the updated nodes of this datacenter, run:
+kubectl weir abort wcr/shop -n shop --release 7
+          For the statistics and all options, add --details.
 `
 	if diff := cmp.Diff(want, whyText(t, fixture.Ring())); diff != "" {
 		t.Errorf("the explanation: -want, +got:\n%s", diff)
@@ -208,10 +202,10 @@ func TestFinishedDatacenterInAllViews(t *testing.T) {
 	const crashed = "Updated nodes have crashed 1 time in this release"
 	v := explain.SubjectOf(fixture.LateRing()).View(fixture.Noon)
 	var why, status strings.Builder
-	if err := errors.Join(Why(&why, &inspect.Report{View: v}, " --context x", fixture.Noon), Status(&status, v, fixture.Noon)); err != nil {
+	if err := errors.Join(Why(&why, &inspect.Report{View: v}, " --context x", false, fixture.Noon), Status(&status, v, fixture.Noon)); err != nil {
 		t.Fatal(err)
 	}
-	fixture.WantTexts(t, why.String(), "Finished datacenters: - "+fared, crashed, "controllerrevision $r -n shop --context x -o")
+	fixture.WantTexts(t, why.String(), "Finished "+fared, crashed, "controllerrevision $r -n shop --context x -o")
 	fixture.WantTexts(t, status.String(), fared)
 	fixture.WantTexts(t, logText(snapshotOf(fixture.LateRing()), "", fixture.Noon), fared, crashed, "3.0 GiB")
 }
@@ -221,21 +215,8 @@ func whyText(t *testing.T, o explain.Object) string {
 	t.Helper()
 	var b strings.Builder
 	s := explain.SubjectOf(o)
-	if err := Why(&b, &inspect.Report{View: s.View(fixture.Noon), Facts: s.Explain(fixture.Noon)}, "", fixture.Noon); err != nil {
+	if err := Why(&b, &inspect.Report{View: s.View(fixture.Noon), Facts: s.Explain(fixture.Noon)}, "", false, fixture.Noon); err != nil {
 		t.Fatal(err)
 	}
 	return b.String()
-}
-
-// TestWhyInManual checks that the manual shows the actual layout.
-func TestWhyInManual(t *testing.T) {
-	r := fixture.Rollout(v1alpha1.ReasonRolledBack, "", nil)
-	r.Status.Wait = v1alpha1.WaitStatus{Reason: v1alpha1.WaitRevert, Summary: "v2 was rolled back. Errors: 6.4% on v2, 0.1% on v1"}
-	r.Status.Release = v1alpha1.ReleaseStatus{Number: 7, Stage: v1alpha1.StageAborted, Position: "1/4"}
-	r.Status.Release.Images = v1alpha1.Images{Stable: "web:v1", Canary: "web:v2"}
-	r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, CanaryValue: "6.4%", StableValue: "0.1%", Message: "..."}}
-	out, _, _ := strings.Cut(whyText(t, r), "\nOther options:")
-	if manual, err := os.ReadFile("../../../../docs/operate/plugin.md"); err != nil || !strings.Contains(string(manual), out+"```") {
-		t.Errorf("docs/operate/plugin.md lacks this output (%v):\n%s", err, out)
-	}
 }

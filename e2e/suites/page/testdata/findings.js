@@ -10,7 +10,7 @@ async function findings() {
     const { width, height } = control.getBoundingClientRect();
     if (control.checkVisibility() && Math.round(Math.min(width, height)) < 44) found.push(`too small for a finger: ${control.outerHTML}`);
   }
-  for (const cell of document.querySelectorAll("#evidence li > *")) {
+  for (const cell of document.querySelectorAll("#evidence > *")) {
     if (cell.getBoundingClientRect().right > cell.closest(".card").getBoundingClientRect().right) found.push(`outside its card: ${cell.innerText}`);
   }
   const { scrollWidth, clientWidth } = document.documentElement;
