@@ -15,8 +15,6 @@ type choice struct {
 	explain.Decision
 	// Refusal explains why the user may not make this decision.
 	Refusal string
-	// Verb is the action's name.
-	Verb string
 	// AsksFirst is true if the user must confirm. NeedsReason is true if a reason is required.
 	AsksFirst, NeedsReason bool
 
@@ -37,7 +35,7 @@ func (d *dashboard) choices(ctx context.Context, s *subject, decisions []explain
 			about = revision
 		}
 		all = append(all, choice{
-			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision), Verb: string(decision.Action),
+			Decision: decision, Refusal: d.rights.refusal(ctx, s, decision),
 			AsksFirst: decision.Action != v1alpha1.ActionApprove || decision.Consequence != "", NeedsReason: decision.Action == v1alpha1.ActionReject,
 			ID:   strings.ToLower(fmt.Sprintf("%s-%s-%s-%d-%s-%s", s.Kind, s.Namespace, s.Name, release, decision.Action, about)),
 			Kind: s.Kind, Namespace: s.Namespace, Name: s.Name, UID: string(s.UID),

@@ -81,7 +81,7 @@ type dashboard struct {
 	now        func() time.Time
 }
 
-func newDashboard(o Options) (*dashboard, error) {
+func newDashboard(o Options) *dashboard {
 	known := &rights{client: o.Client, now: time.Now, known: map[authorizationv1.ResourceAttributes]answered{}}
 	d := &dashboard{
 		Options: o, now: time.Now, rights: known, reads: reads{results: lru.New(maxReads)}, forecaster: plan.NewForecaster(o.Client),
@@ -91,18 +91,14 @@ func newDashboard(o Options) (*dashboard, error) {
 	if d.isLocal() { // The role of the in-cluster server does not include Freezes.
 		d.freezes = newFreezes(o.Client)
 	}
-	var err error
-	d.pages, err = template.New("").Funcs(template.FuncMap{
+	d.pages = template.Must(template.New("").Funcs(template.FuncMap{
 		"capital":  words.Capitalize,
 		"flags":    func() string { return d.ClusterFlags },
 		"when":     func(t explain.Time) string { return t.Relative(d.now()) },
 		"decides":  d.isLocal,
 		"relative": func(t time.Time) string { return explain.Relative(t, d.now()) },
-	}).ParseFS(assets, "assets/*.html")
-	if err != nil {
-		return nil, fmt.Errorf("cannot read the templates: %w", err)
-	}
-	return d, nil
+	}).ParseFS(assets, "assets/*.html"))
+	return d
 }
 
 // follow starts the watches, which run until ctx is done.
@@ -123,10 +119,7 @@ func (d *dashboard) caches() releases {
 // Serve serves the dashboard on listener until ctx is done. It calls ready with the URL once the page
 // can be opened.
 func Serve(ctx context.Context, listener net.Listener, o Options, ready func(url string) error) error {
-	d, err := newDashboard(o)
-	if err != nil {
-		return err
-	}
+	d := newDashboard(o)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	d.follow(ctx)
@@ -168,18 +161,16 @@ func (d *dashboard) handler() http.Handler {
 
 // page is the data for the HTML templates.
 type page struct {
-	// Template names the template for the main content.
-	Template string
-	Status   int
-	Title    string
-	Cluster  string
-	User     string
-	Where    string
+	Status  int
+	Title   string
+	Cluster string
+	User    string
+	Where   string
 	// Path is the URL that the response to a form continues as. Empty means the list.
 	Path string
 	// Outage is a warning that the API server or the controller is down, or empty.
 	Outage string
-	// List or Release is set, depending on Template.
+	// List or Release is the main content. An error page has neither.
 	List    *listView
 	Release *releaseView
 	// Problem is the error message to show, if any.
@@ -189,19 +180,19 @@ type page struct {
 }
 
 // newPage returns a page with the common fields set.
-func (d *dashboard) newPage(name, title string) *page {
+func (d *dashboard) newPage(title string) *page {
 	where := "namespace " + d.Namespace
 	if d.Namespace == "" {
 		where = "all namespaces"
 	}
 	return &page{
-		Template: name, Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: cmp.Or(d.caches().outage(), d.controller.outage()),
+		Status: http.StatusOK, Title: title, Cluster: d.Cluster, User: d.User, Where: where, Outage: cmp.Or(d.caches().outage(), d.controller.outage()),
 	}
 }
 
 // problem returns an error page.
 func (d *dashboard) problem(status int, text string) *page {
-	p := d.newPage("problem", "Weir")
+	p := d.newPage("Weir")
 	p.Status, p.Problem = status, text
 	return p
 }

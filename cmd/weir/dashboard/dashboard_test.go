@@ -117,7 +117,7 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 			return c.Watch(ctx, list, opts...)
 		},
 	}).Build()
-	d, err := newDashboard(Options{
+	d := newDashboard(Options{
 		ClusterFlags: metrics.ClusterFlags, Prometheus: metrics.Prometheus, API: metrics.API, PrepareUndo: metrics.PrepareUndo, Cluster: "prod-eu", User: "alice", Namespace: "shop", Client: v.cluster,
 		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
 			return s.Explain(time.Now()), nil
@@ -127,9 +127,6 @@ func visitWith(t *testing.T, metrics Options, objects ...client.Object) *visitor
 			return a, v.cluster.Create(ctx, a)
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	d.caches().follow(t.Context())
 	server := httptest.NewUnstartedServer(nil)
 	g := newGuard(server.Listener.Addr().String(), d.handler())

@@ -111,7 +111,7 @@ func (d *dashboard) list(r *http.Request) *page {
 		title = fmt.Sprintf("(%d) %s", waiting, title)
 	}
 	view.Sentence = sentence(waiting, groups[explain.GroupStuck].Count(), groups[explain.GroupFailed].Count(), matches)
-	p := d.newPage("list", title)
+	p := d.newPage(title)
 	p.List = view
 	return p
 }

@@ -34,10 +34,7 @@ func syncedKind(tb testing.TB, k *kind, objects ...client.Object) *kind {
 // listing returns a read-only dashboard for all namespaces, with rollouts and the class standard.
 func listing(tb testing.TB, rollouts ...client.Object) *dashboard {
 	tb.Helper()
-	d, err := newDashboard(Options{})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	d := newDashboard(Options{})
 	d.now = func() time.Time { return listTime }
 	standard := &v1alpha1.RolloutClass{ObjectMeta: metav1.ObjectMeta{Name: "standard"}}
 	standard.Spec.Policy.MaxConcurrentReleases = 2

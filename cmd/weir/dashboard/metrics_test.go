@@ -37,10 +37,7 @@ func TestPicture(t *testing.T) {
 	for i := range c.Windows {
 		c.Windows[i] = evaluate.Window{Canary: judge.Counts{Bad: float64(i), Total: 200}, Stable: judge.Counts{Bad: 2, Total: 1800}}
 	}
-	d, err := newDashboard(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := newDashboard(Options{})
 	var b strings.Builder
 	view := metricsView{Plots: []picture.Plot{picture.Of(c, time.UTC), {Name: "<b>", Missing: "the source does not answer"}}}
 	if err := d.pages.ExecuteTemplate(&b, "plots", view); err != nil {
@@ -210,10 +207,7 @@ func TestMetricsWithoutPlots(t *testing.T) {
 func TestStalePlots(t *testing.T) {
 	objects, o := measured("pay"), behindAPI(t, samples)
 	o.Client = visit(t, objects...).cluster
-	d, err := newDashboard(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := newDashboard(o)
 	plots := func() string {
 		var b strings.Builder
 		if err := d.pages.ExecuteTemplate(&b, "plots", d.metricsOf(t.Context(), objects[0].(*v1alpha1.Rollout), nil)); err != nil {

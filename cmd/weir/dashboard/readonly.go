@@ -22,14 +22,11 @@ type readOnlyHandler struct {
 
 // ReadOnly returns the handler of the in-cluster dashboard, and watches releases until ctx is done. To
 // prevent DNS rebinding, it serves only the given hosts, localhost and IP addresses.
-func ReadOnly(ctx context.Context, o Options, hosts []string) (http.Handler, error) {
+func ReadOnly(ctx context.Context, o Options, hosts []string) http.Handler {
 	o.Record = nil
-	d, err := newDashboard(o)
-	if err != nil {
-		return nil, err
-	}
+	d := newDashboard(o)
 	d.follow(ctx)
-	return &readOnlyHandler{hosts: append([]string{"localhost"}, hosts...), slots: make(chan struct{}, maxRequests), next: d.handler()}, nil
+	return &readOnlyHandler{hosts: append([]string{"localhost"}, hosts...), slots: make(chan struct{}, maxRequests), next: d.handler()}
 }
 
 // ServeHTTP rejects requests for unknown hosts and requests beyond maxRequests.

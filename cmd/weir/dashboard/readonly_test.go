@@ -23,10 +23,7 @@ func TestReadOnly(t *testing.T) {
 	other, secret := waiting("other"), waiting("secret")
 	other.Namespace, secret.Namespace = "tools", "secret"
 	cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(waiting("pay"), other, secret).Build()
-	page, err := ReadOnly(t.Context(), Options{Cluster: "prod-eu", Namespace: "shop,tools", Client: cluster}, []string{"weir.example.com"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	page := ReadOnly(t.Context(), Options{Cluster: "prod-eu", Namespace: "shop,tools", Client: cluster}, []string{"weir.example.com"})
 	ask := func(method, host, path string) (int, string) {
 		r := httptest.NewRequestWithContext(t.Context(), method, path, http.NoBody)
 		r.Host = host

@@ -121,7 +121,7 @@ func (d *dashboard) pageOf(ctx context.Context, o client.Object) *page {
 		view.Undo = undo
 		view.refuse(refusal)
 	}
-	p := d.newPage("release", s.Title+": "+s.Badge.Text)
+	p := d.newPage(s.Title + ": " + s.Badge.Text)
 	p.Release, p.Path = view, s.path()
 	return p
 }

@@ -65,15 +65,12 @@ func TestReads(t *testing.T) {
 	r, objects := releasing(3)
 	var failure error
 	requests, now, isBusy := 0, time.Now(), false
-	d, err := newDashboard(Options{
+	d := newDashboard(Options{
 		Client: visit(t, objects...).cluster,
 		Explain: func(_ context.Context, s *explain.Subject, _ *v1alpha1.Rollout) (explain.Explanation, error) {
 			return s.Explain(now), nil
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	d.caches().follow(t.Context())
 	d.now = func() time.Time { return now }
 	d.Client = interceptor.NewClient(d.Client, interceptor.Funcs{

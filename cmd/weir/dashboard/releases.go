@@ -61,10 +61,8 @@ func (r releases) follow(ctx context.Context) {
 	for _, k := range r {
 		k.follow(ctx)
 	}
-	syncCtx, cancel := context.WithTimeout(ctx, readTimeout)
-	defer cancel()
 	// After a timeout, releases appear as they arrive.
-	_ = wait.PollUntilContextCancel(syncCtx, 10*time.Millisecond, true, func(context.Context) (bool, error) {
+	_ = wait.PollUntilContextTimeout(ctx, 10*time.Millisecond, readTimeout, true, func(context.Context) (bool, error) {
 		return !slices.ContainsFunc(r, func(k *kind) bool {
 			confirmed, err := k.lastError()
 			return err == nil && confirmed.IsZero() // Its first list has not ended.

@@ -33,10 +33,7 @@ func ringWith(obstacle v1alpha1.RingObstacle, perRack int) *v1alpha1.CassandraRo
 
 func drawRing(t *testing.T, r *v1alpha1.CassandraRollout) string {
 	t.Helper()
-	d, err := newDashboard(Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	d := newDashboard(Options{})
 	var b strings.Builder
 	if err := d.pages.ExecuteTemplate(&b, "ring", ringOf(r, explain.SubjectOf(r).View(listTime).Obstacles)); err != nil {
 		t.Fatal(err)

@@ -23,12 +23,9 @@ func addPage(ctx context.Context, mgr manager.Manager, options Options) error {
 	if err != nil {
 		return fmt.Errorf("cannot make the client of the page: %w", err)
 	}
-	handler, err := dashboard.ReadOnly(ctx, dashboard.Options{
+	handler := dashboard.ReadOnly(ctx, dashboard.Options{
 		Cluster: options.ClusterName, Namespace: strings.Join(options.Namespaces, ","), WeirNamespace: options.Namespace, Client: c,
 	}, options.PageHosts)
-	if err != nil {
-		return fmt.Errorf("cannot make the page: %w", err)
-	}
 	server := &manager.Server{
 		Name: "page", ShutdownTimeout: new(time.Second),
 		Server: &http.Server{
