@@ -59,8 +59,8 @@ func (s classes) watch(ctx context.Context, mgr manager.Manager, c ctrlcontrolle
 		return fmt.Errorf("cannot count the releases of classes: %w", err)
 	}
 	return errors.Join(
-		s.reader.watchFreezes(ctx, mgr, c, s.rollouts(mayBeFrozen)),
-		s.reader.watchNamespaces(ctx, mgr, c, s.rollouts(anyRollout)),
+		s.watchFreezes(ctx, mgr, c),
+		s.watchNamespaces(ctx, mgr, c),
 		s.reader.whenListable(ctx, mgr, func() error {
 			return errors.Join(
 				c.Watch(source.Kind(cache, &v1alpha1.RolloutClass{}, limits)),
@@ -99,11 +99,9 @@ func observer[T client.Object](changed, deleted func(T)) handler.TypedEventHandl
 	}
 }
 
-// rollouts returns a lister of the Rollouts that satisfy wanted.
-func (s classes) rollouts(wanted func(*v1alpha1.Rollout) bool) lister {
-	return func(ctx context.Context, namespace string) []reconcile.Request {
-		return watches{cached: s.reader}.requests(ctx, wanted, client.InNamespace(namespace))
-	}
+// rollouts returns requests for the Rollouts that satisfy wanted. An empty namespace means all.
+func (s classes) rollouts(ctx context.Context, namespace string, wanted func(*v1alpha1.Rollout) bool) []reconcile.Request {
+	return watches{cached: s.reader}.requests(ctx, wanted, client.InNamespace(namespace))
 }
 
 // mayBeFrozen reports whether a Rollout has a release or a waiting version. A stale status does no harm,
@@ -125,14 +123,14 @@ func concernsRollouts(e event.TypedUpdateEvent[*v1alpha1.RolloutClass]) bool {
 
 // byClass maps a class to the Rollouts that have it, or whose choice of a class depends on it.
 func (s classes) byClass(ctx context.Context, c *v1alpha1.RolloutClass) []reconcile.Request {
-	return s.rollouts(func(r *v1alpha1.Rollout) bool {
+	return s.rollouts(ctx, "", func(r *v1alpha1.Rollout) bool {
 		if r.Spec.RolloutClassName == c.Name || r.Status.Class.Name == c.Name {
 			return true
 		}
 		labels, err := round.NamespaceLabels(ctx, s.reader, r.Namespace)
 		name := labels[v1alpha1.RolloutClassLabel]
 		return err != nil || name == c.Name || name == "" && class.IsDefault(c)
-	})(ctx, "")
+	})
 }
 
 // usingTemplate maps an analysis template to the classes whose default analysis names it.
@@ -159,7 +157,7 @@ func (s classes) byTemplate(ctx context.Context, template client.Object) []recon
 	if len(users) == 0 {
 		return nil
 	}
-	return s.rollouts(func(r *v1alpha1.Rollout) bool {
+	return s.rollouts(ctx, template.GetNamespace(), func(r *v1alpha1.Rollout) bool {
 		return r.Spec.Analysis == nil && slices.ContainsFunc(users, func(c reconcile.Request) bool { return c.Name == r.Status.Class.Name })
-	})(ctx, template.GetNamespace())
+	})
 }

@@ -59,7 +59,7 @@ func TestClassWatches(t *testing.T) {
 	s, ctx := classes{reader: readerOf(c, c)}, t.Context()
 	byFreeze := func(lasts time.Duration, labels map[string]string) []reconcile.Request {
 		spec := v1alpha1.FreezeSpec{EndTime: metav1.NewTime(time.Now().Add(lasts)), NamespaceSelector: &metav1.LabelSelector{MatchLabels: labels}}
-		return s.reader.byFreeze(s.rollouts(mayBeFrozen))(ctx, &v1alpha1.Freeze{Spec: spec})
+		return s.byFreeze(ctx, &v1alpha1.Freeze{Spec: spec})
 	}
 	byTemplate := func(namespace, name string) []reconcile.Request {
 		return s.byTemplate(ctx, &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}})

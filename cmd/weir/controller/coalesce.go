@@ -20,7 +20,8 @@ type coalescingReader struct {
 	client.Reader
 
 	mutex sync.Mutex
-	lists map[listKey]*listing
+	// lists has an entry while a request is in flight. It is the following request, or nil if no caller is waiting.
+	lists map[listKey]*listResult
 }
 
 // listKey identifies List calls that can share a request.
@@ -28,9 +29,6 @@ type listKey struct {
 	of        reflect.Type
 	namespace string
 }
-
-// listing exists while a request is in flight. next is the following request, if any caller is waiting for it.
-type listing struct{ next *listResult }
 
 // listResult is the result of one request. It is immutable once done is closed.
 type listResult struct {
@@ -42,7 +40,7 @@ type listResult struct {
 }
 
 func newCoalescingReader(live client.Reader) *coalescingReader {
-	return &coalescingReader{Reader: live, lists: map[listKey]*listing{}}
+	return &coalescingReader{Reader: live, lists: map[listKey]*listResult{}}
 }
 
 // List implements client.Reader. The items of a whole-namespace list are shared between callers and must
@@ -74,27 +72,24 @@ func (j *coalescingReader) List(ctx context.Context, list client.ObjectList, opt
 func (j *coalescingReader) join(ctx context.Context, which listKey) *listResult {
 	j.mutex.Lock()
 	defer j.mutex.Unlock()
-	l, busy := j.lists[which]
-	if !busy {
-		l = &listing{}
-		j.lists[which] = l
-	}
-	if l.next == nil {
+	next, busy := j.lists[which]
+	if next == nil {
 		empty, _ := reflect.New(which.of).Interface().(client.ObjectList)
-		l.next = &listResult{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), list: empty}
+		next = &listResult{ctx: context.WithoutCancel(ctx), done: make(chan struct{}), list: empty}
+		j.lists[which] = next
 	}
 	if !busy {
-		safe.Go(func() { j.sendRequests(which, l) })
+		safe.Go(func() { j.sendRequests(which) })
 	}
-	return l.next
+	return next
 }
 
 // sendRequests sends one request after another until no caller is waiting.
-func (j *coalescingReader) sendRequests(which listKey, l *listing) {
+func (j *coalescingReader) sendRequests(which listKey) {
 	for {
 		j.mutex.Lock()
-		next := l.next
-		l.next = nil
+		next := j.lists[which]
+		j.lists[which] = nil
 		if next == nil {
 			delete(j.lists, which)
 			j.mutex.Unlock()

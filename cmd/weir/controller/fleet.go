@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -38,41 +39,35 @@ func fanOut[T client.Object](concerned handler.TypedMapFunc[T, reconcile.Request
 	}
 }
 
-// lister returns requests for objects in a namespace, or in all namespaces if it is empty.
-type lister func(ctx context.Context, namespace string) []reconcile.Request
-
-// watchFreezes makes c reconcile the objects of list when one of their Freezes changes.
-func (r *kindReader) watchFreezes(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, list lister) error {
+// watchFreezes makes c reconcile Rollouts when one of their Freezes changes.
+func (s classes) watchFreezes(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller) error {
 	freeze := &v1alpha1.Freeze{}
-	return r.whenListable(ctx, mgr, func() error {
-		return c.Watch(source.Kind(mgr.GetCache(), freeze, fanOut(r.byFreeze(list)),
+	return s.reader.whenListable(ctx, mgr, func() error {
+		return c.Watch(source.Kind(mgr.GetCache(), freeze, fanOut(s.byFreeze),
 			predicate.TypedResourceVersionChangedPredicate[*v1alpha1.Freeze]{}))
 	}, nil, freeze)
 }
 
-// watchNamespaces makes c reconcile the objects of list when the labels of their Namespace change.
-func (r *kindReader) watchNamespaces(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller, list lister) error {
+// watchNamespaces makes c reconcile Rollouts when the labels of their Namespace change.
+func (s classes) watchNamespaces(ctx context.Context, mgr manager.Manager, c ctrlcontroller.Controller) error {
 	namespace := &corev1.Namespace{}
-	inside := func(ctx context.Context, obj client.Object) []reconcile.Request { return list(ctx, obj.GetName()) }
+	inside := func(ctx context.Context, obj client.Object) []reconcile.Request {
+		return s.rollouts(ctx, obj.GetName(), anyRollout)
+	}
 	// A watch that begins late may be the first to see a class label.
 	hasClass := predicate.Funcs{CreateFunc: func(e event.CreateEvent) bool { return e.Object.GetLabels()[v1alpha1.RolloutClassLabel] != "" }}
-	return r.whenListable(ctx, mgr, func() error {
+	return s.reader.whenListable(ctx, mgr, func() error {
 		return c.Watch(source.Kind[client.Object](mgr.GetCache(), namespace, fanOut(inside), hasClass, predicate.LabelChangedPredicate{}))
 	}, nil, namespace)
 }
 
-// byFreeze returns a function that maps a Freeze to the objects of list in its Namespaces.
-func (r *kindReader) byFreeze(list lister) handler.TypedMapFunc[*v1alpha1.Freeze, reconcile.Request] {
-	return func(ctx context.Context, freeze *v1alpha1.Freeze) []reconcile.Request {
-		if !freeze.Spec.EndTime.After(time.Now()) {
-			return nil // An update also maps the Freeze as it was.
-		}
-		var out []reconcile.Request
-		for _, request := range list(ctx, "") {
-			if labels, err := round.NamespaceLabels(ctx, r, request.Namespace); err != nil || class.Selects(freeze, labels) {
-				out = append(out, request)
-			}
-		}
-		return out
+// byFreeze maps a Freeze to the Rollouts that it may hold.
+func (s classes) byFreeze(ctx context.Context, freeze *v1alpha1.Freeze) []reconcile.Request {
+	if !freeze.Spec.EndTime.After(time.Now()) {
+		return nil // An update also maps the Freeze as it was.
 	}
+	return slices.DeleteFunc(s.rollouts(ctx, "", mayBeFrozen), func(request reconcile.Request) bool {
+		labels, err := round.NamespaceLabels(ctx, s.reader, request.Namespace)
+		return err == nil && !class.Selects(freeze, labels)
+	})
 }
