@@ -43,8 +43,7 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 	// even if the decision looks redundant from the start.
 	began, first, wasRedundant := time.Now(), inspect.ReadLease(reads, c), isRedundant(subject, a)
 	kind, _ := explain.KindNamed(subject.Kind)
-	ticker := time.NewTicker(answerInterval)
-	defer ticker.Stop()
+	ticker := time.Tick(answerInterval)
 	for {
 		// The controller updates the Approval after the target's status, so read them in the opposite order.
 		accepted := readAccepted(reads, c, a)
@@ -74,7 +73,7 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 		select {
 		case <-ctx.Done():
 			return fmt.Errorf("stopped waiting for the controller, but Approval %s stays in effect: %w", a.Name, ctx.Err())
-		case <-ticker.C:
+		case <-ticker:
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/shell"
 	"github.com/weir-dev/weir/providers/alb"
 	"github.com/weir-dev/weir/providers/ownership"
 	"github.com/weir-dev/weir/providers/split"
@@ -116,6 +116,5 @@ func ingressSteps(current, want *networkingv1.Ingress) ([]patchStep, error) {
 	if value, ok := want.Labels[label]; ok {
 		relabel = labelStep(name, current, label, value)
 	}
-	quoted := strings.ReplaceAll(string(shown), "'", `'\''`)
-	return []patchStep{{fmt.Sprintf("patch %s -p '%s'", name, quoted), current, json.RawMessage(locked)}, relabel}, nil
+	return []patchStep{{fmt.Sprintf("patch %s -p %s", name, shell.Quote(string(shown))), current, json.RawMessage(locked)}, relabel}, nil
 }

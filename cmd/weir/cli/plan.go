@@ -50,6 +50,7 @@ For a CassandraRollout, run 'kubectl weir plan wcr/NAME', without --rate. It add
 holds and the time that the nodes last took to start.`,
 		Example: `  kubectl weir plan -f rollout.yaml -f template.yaml --rate 100
   kubectl weir plan web --rate 5 --baseline 0.5%`,
+		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			if len(names) == 1 && len(files) == 0 {
 				if ring, ok := cassandraName(names[0]); ok {

@@ -77,9 +77,6 @@ func (s *session) named(c *cobra.Command, count int, kinds ...string) *cobra.Com
 				return usageError(cmd, err)
 			}
 		}
-		if validate == nil {
-			return nil
-		}
 		return validate(cmd, args)
 	}
 	c.RunE = func(cmd *cobra.Command, args []string) (err error) {

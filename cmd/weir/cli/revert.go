@@ -12,7 +12,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
-	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/rollout/explain"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -51,7 +50,7 @@ func (s *session) printReverted(r *v1alpha1.Rollout) error {
 		return err
 	}
 	if tool := r.Status.Workload.ManagedBy; tool != "" {
-		return render.Printf(s.errOut, "Warning: %s still has the template that you reverted, and may apply it again. %s\n", tool, explain.RevertHint(r))
+		return s.warn(fmt.Sprintf("%s still has the template that you reverted, and may apply it again. %s", tool, explain.RevertHint(r)))
 	}
 	return nil
 }

@@ -76,14 +76,13 @@ func (s *session) follow(ctx context.Context, c client.Reader, untilEnd bool, re
 	}
 	shots := make(chan inspect.Snapshot)
 	go inspect.SendSnapshots(ctx, c, read, shots)
-	ticker := time.NewTicker(inspect.Interval)
-	defer ticker.Stop()
+	ticker := time.Tick(inspect.Interval)
 	var grace inspect.GraceTimer
 	last := inspect.Snapshot{ReadAt: time.Now()}
 	for ended := false; !ended; {
 		select {
 		case <-ctx.Done():
-		case <-ticker.C:
+		case <-ticker:
 		case sig := <-signals:
 			screen.Handle(sig)
 		case shot := <-shots:

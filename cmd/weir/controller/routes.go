@@ -1,10 +1,7 @@
 package controller
 
 import (
-	"bufio"
-	"bytes"
 	"fmt"
-	"io"
 	"os"
 	"strings"
 
@@ -73,13 +70,13 @@ const (
 // cluster it returns defaultDomain.
 func clusterDomain(path string) string {
 	config, _ := os.ReadFile(path) // A file that cannot be read has no search entry.
-	return searchedDomain(bytes.NewReader(config))
+	return searchedDomain(string(config))
 }
 
 // searchedDomain returns DOMAIN from the search entry svc.DOMAIN, or else defaultDomain.
-func searchedDomain(config io.Reader) string {
-	for lines := bufio.NewScanner(config); lines.Scan(); {
-		words := strings.Fields(lines.Text())
+func searchedDomain(config string) string {
+	for line := range strings.Lines(config) {
+		words := strings.Fields(line)
 		if len(words) == 0 || words[0] != "search" {
 			continue
 		}

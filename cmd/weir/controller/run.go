@@ -139,7 +139,6 @@ func runOnce(ctx context.Context, config *rest.Config, counts *telemetry.Telemet
 // cache allows only one selector per kind. The manager opens no listener until it starts, so it can be
 // discarded before then.
 func newManager(ctx context.Context, config *rest.Config, held *lease, reader *kindReader, options Options) (manager.Manager, cache.Cache, error) {
-	renew, retry := renewDeadline(options), options.LeaseDuration/7
 	caches := cacheOptions(options.Namespaces)
 	caches.NewInformer = reader.newInformer
 	mgr, err := daemon.NewManager(ctx, config, manager.Options{
@@ -148,8 +147,8 @@ func newManager(ctx context.Context, config *rest.Config, held *lease, reader *k
 		LeaderElection:                      options.LeaderElection,
 		LeaderElectionResourceLockInterface: held,
 		LeaseDuration:                       &options.LeaseDuration,
-		RenewDeadline:                       &renew,
-		RetryPeriod:                         &retry,
+		RenewDeadline:                       new(renewDeadline(options)),
+		RetryPeriod:                         new(options.LeaseDuration / 7),
 		Metrics:                             metricsserver.Options{BindAddress: options.MetricsAddress},
 	})
 	if err != nil {

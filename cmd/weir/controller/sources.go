@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/semaphore"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/types"
@@ -94,13 +95,15 @@ func (s *sources) client(ctx context.Context, source *v1alpha1.MetricSource) (so
 	if fresh {
 		return found, nil
 	}
-	switch began, err := known.begin(ctx, found == nil); {
-	case err != nil:
-		return nil, fmt.Errorf("MetricSource %q: cannot wait until its client is made: %w", source.Name, err)
-	case !began:
-		return found, nil
+	if !known.busy.TryAcquire(1) {
+		if found != nil {
+			return found, nil
+		}
+		if err := known.busy.Acquire(ctx, 1); err != nil {
+			return nil, fmt.Errorf("MetricSource %q: cannot wait until its client is made: %w", source.Name, err)
+		}
 	}
-	defer known.end()
+	defer known.busy.Release(1)
 	if found, fresh = known.get(source); fresh {
 		return found, nil // Another caller has refreshed it.
 	}
@@ -136,7 +139,7 @@ func (s *sources) entry(uid types.UID) *cachedClient {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	if s.known[uid] == nil {
-		s.known[uid] = &cachedClient{busy: make(chan struct{}, 1)}
+		s.known[uid] = &cachedClient{busy: semaphore.NewWeighted(1)}
 	}
 	return s.known[uid]
 }
@@ -252,8 +255,8 @@ func (c *authorizedClient) Measure(ctx context.Context, query metrics.ConditionQ
 
 // cachedClient is a cached client and the versions of the objects that it was created from.
 type cachedClient struct {
-	// busy is a semaphore that is held during a refresh.
-	busy chan struct{}
+	// busy is held during a refresh.
+	busy *semaphore.Weighted
 	// budget is shared by the successive clients of a Datadog source.
 	budget datadog.Budget
 
@@ -275,27 +278,6 @@ func (k *cachedClient) get(source *v1alpha1.MetricSource) (found sourceClient, f
 	}
 	return k.source, secretRef(source) == nil || time.Now().Before(k.next)
 }
-
-// begin acquires the busy semaphore and reports whether it succeeded. It blocks only if wait is true.
-func (k *cachedClient) begin(ctx context.Context, wait bool) (bool, error) {
-	select {
-	case k.busy <- struct{}{}:
-		return true, nil
-	default:
-	}
-	if !wait {
-		return false, nil
-	}
-	select {
-	case k.busy <- struct{}{}:
-		return true, nil
-	case <-ctx.Done():
-		return false, ctx.Err() // The caller adds context.
-	}
-}
-
-// end releases the busy semaphore.
-func (k *cachedClient) end() { <-k.busy }
 
 // madeFrom reports whether the client was created from this version of the Secret.
 func (k *cachedClient) madeFrom(secret *corev1.Secret) bool {

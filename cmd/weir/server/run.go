@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -42,18 +43,12 @@ func Run(ctx context.Context, options Options) error {
 	if err != nil {
 		return err
 	}
-	for {
-		err := runOnce(ctx, config, counts, options)
-		if ctx.Err() != nil {
-			return nil //nolint:nilerr // it was asked to end
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		if err := runOnce(ctx, config, counts, options); ctx.Err() == nil {
+			log.FromContext(ctx).Error(err, "The server stopped and starts over", "after", restartPause.String())
 		}
-		log.FromContext(ctx).Error(err, "The server stopped and starts over", "after", restartPause.String())
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(restartPause):
-		}
-	}
+	}, restartPause)
+	return nil
 }
 
 // runOnce runs one manager until it loses the lease or ctx is done.
