@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -39,19 +40,16 @@ func newEvidence(ctx context.Context, mgr manager.Manager, cached *kindReader, o
 
 // addStatuses adds the status controllers for analysis templates and MetricSources.
 func (e evidence) addStatuses(mgr manager.Manager) error {
-	templates := analysis.TemplateStatus{Catalog: e.catalog, Writer: mgr.GetClient(), Sources: e.sources.Source}
-	clusterTemplates := templates
-	clusterTemplates.Cluster = true
 	w := watches{cached: mgr.GetCache()}
+	addTemplates := func(name string, kind client.Object, list client.ObjectList, isCluster bool) error {
+		return builder.ControllerManagedBy(mgr).Named(name).
+			For(kind, builder.WithPredicates(specChanged())).
+			Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(list)), builder.WithPredicates(specChanged())).
+			Complete(&analysis.TemplateStatus{Catalog: e.catalog, Writer: mgr.GetClient(), Sources: e.sources.Source, Cluster: isCluster})
+	}
 	err := errors.Join(
-		builder.ControllerManagedBy(mgr).Named("analysistemplate").
-			For(&v1alpha1.AnalysisTemplate{}, builder.WithPredicates(specChanged())).
-			Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(&v1alpha1.AnalysisTemplateList{})), builder.WithPredicates(specChanged())).
-			Complete(&templates),
-		builder.ControllerManagedBy(mgr).Named("clusteranalysistemplate").
-			For(&v1alpha1.ClusterAnalysisTemplate{}, builder.WithPredicates(specChanged())).
-			Watches(&v1alpha1.MetricSource{}, handler.EnqueueRequestsFromMapFunc(w.templates(&v1alpha1.ClusterAnalysisTemplateList{})), builder.WithPredicates(specChanged())).
-			Complete(&clusterTemplates),
+		addTemplates("analysistemplate", &v1alpha1.AnalysisTemplate{}, &v1alpha1.AnalysisTemplateList{}, false),
+		addTemplates("clusteranalysistemplate", &v1alpha1.ClusterAnalysisTemplate{}, &v1alpha1.ClusterAnalysisTemplateList{}, true),
 		builder.ControllerManagedBy(mgr).Named("metricsource").
 			For(&v1alpha1.MetricSource{}, builder.WithPredicates(specChanged())).
 			Complete(e.sources.pruned(&analysis.SourceStatus{Reader: mgr.GetCache(), Writer: mgr.GetClient(), Prober: e.sources})),
