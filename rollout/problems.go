@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -123,10 +124,7 @@ func older(a, b *v1alpha1.Rollout) bool {
 	if a.UID == b.UID {
 		return false
 	}
-	if c := a.CreationTimestamp.Compare(b.CreationTimestamp.Time); c != 0 {
-		return c < 0
-	}
-	return strings.Compare(string(a.UID), string(b.UID)) < 0
+	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.UID, b.UID)) < 0
 }
 
 // ReferenceIndex is the name of the cache index of Rollouts by the objects that

@@ -13,6 +13,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/tally"
 	"github.com/weir-dev/weir/metrics/telemetry"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/analysis"
@@ -159,11 +160,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request reconcile.Request) (
 		return result, err
 	}
 	r.Telemetry.Pass(outcome(d), r.Now().Sub(began))
-	next := d.WakeAt
-	if next.IsZero() || !d.PollAt.IsZero() && d.PollAt.Before(next) {
-		next = d.PollAt
-	}
-	return round.Next(next, r.Now()), nil
+	return round.Next(tally.Earlier(d.WakeAt, d.PollAt), r.Now()), nil
 }
 
 // reconcileOnce decides on the caches first, so that no read delays a decrease of the weight. It goes on to live
@@ -224,9 +221,8 @@ func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decisio
 	if round.IsRace(err) || o.input.Unread.Workload {
 		return d, err
 	}
-	if at := r.syncConfig(ctx, o, &d); !at.IsZero() && (d.PollAt.IsZero() || at.Before(d.PollAt)) {
-		d.PollAt = at
-	}
+	syncAt := r.syncConfig(ctx, o, &d)
+	d.PollAt = tally.Earlier(d.PollAt, syncAt)
 	return d, err
 }
 

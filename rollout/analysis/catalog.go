@@ -225,8 +225,5 @@ func FindSource(ctx context.Context, reader client.Reader, name string) (source 
 
 // kind returns the kind of a reference. Admission sets the default, but older objects may lack it.
 func kind(ref v1alpha1.TemplateReference) string {
-	if ref.Kind == "" {
-		return kindTemplate
-	}
-	return ref.Kind
+	return cmp.Or(ref.Kind, kindTemplate)
 }

@@ -408,10 +408,8 @@ func state(p *corev1.Pod, gone bool) string {
 			s += c.Reason + " "
 		}
 	}
-	for _, statuses := range [][]corev1.ContainerStatus{p.Status.InitContainerStatuses, p.Status.ContainerStatuses} {
-		for i := range statuses {
-			s += containerState(&statuses[i])
-		}
+	for _, c := range slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses) {
+		s += containerState(&c)
 	}
 	return s
 }

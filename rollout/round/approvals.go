@@ -1,10 +1,10 @@
 package round
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -41,10 +41,7 @@ func Approvals(ctx context.Context, reader client.Reader, kind string, owner cli
 		mine[i] = *mine[i].DeepCopy()
 	}
 	slices.SortFunc(mine, func(a, b v1alpha1.Approval) int {
-		if c := a.CreationTimestamp.Compare(b.CreationTimestamp.Time); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Name, b.Name)
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
 	})
 	return mine, nil
 }

@@ -200,8 +200,7 @@ func (w *Workload) selectedBy(service *corev1.Service) bool {
 
 // withoutRevision returns a copy of a selector without the revision label.
 func (w *Workload) withoutRevision(selector map[string]string) labels.Set {
-	out := labels.Set{}
-	maps.Copy(out, selector)
+	out := labels.Merge(nil, selector)
 	delete(out, w.RevisionLabel)
 	return out
 }

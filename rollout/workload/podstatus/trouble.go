@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -119,10 +120,7 @@ func isResized(pod *corev1.Pod, container string, ended time.Time) bool {
 	restarts := slices.ContainsFunc(specOf(pod, container).ResizePolicy, func(p corev1.ContainerResizePolicy) bool {
 		return p.RestartPolicy == corev1.RestartContainer
 	})
-	limit := resizeTime
-	if grace := pod.Spec.TerminationGracePeriodSeconds; grace != nil {
-		limit += time.Duration(*grace) * time.Second
-	}
+	limit := resizeTime + time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0))*time.Second
 	for _, m := range pod.ManagedFields {
 		if restarts && m.Subresource == "resize" && m.Time != nil && ended.Sub(m.Time.Time) <= limit {
 			return true
