@@ -16,6 +16,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
 // Approvals returns the Approvals for an owner of the given kind, oldest first.
@@ -65,12 +66,8 @@ func Answer(ctx context.Context, writer client.Client, confirm fence.Confirmatio
 			continue
 		}
 		approval := approvals[at].DeepCopy()
-		status := metav1.ConditionFalse
-		if answer.Counted {
-			status = metav1.ConditionTrue
-		}
 		meta.SetStatusCondition(&approval.Status.Conditions, metav1.Condition{
-			Type: v1alpha1.ConditionAccepted, Status: status, Reason: answer.Reason, Message: answer.Message,
+			Type: v1alpha1.ConditionAccepted, Status: conditions.Status(answer.Counted), Reason: answer.Reason, Message: answer.Message,
 			LastTransitionTime: now,
 		})
 		err := writer.Status().Update(ctx, approval)

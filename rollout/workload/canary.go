@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -117,13 +118,13 @@ func (s *snapshot) newCanary(full *unstructured.Unstructured, revision string, s
 	canary.SetNamespace(s.target.Namespace)
 	canary.SetName(replicaSetName(s.target.Name, revision))
 	canary.SetAnnotations(map[string]string{template.RevisionAnnotation: s.nextRevisionNumber()})
-	canary.SetOwnerReferences([]metav1.OwnerReference{{
-		APIVersion: deploymentKind.GroupVersion().String(),
-		Kind:       deploymentKind.Kind,
-		Name:       s.target.Name,
-		UID:        s.target.UID,
-	}})
+	canary.SetOwnerReferences([]metav1.OwnerReference{deploymentOwner(s.target.Name, s.target.UID)})
 	return canary, nil
+}
+
+// deploymentOwner returns a non-controller owner reference to a Deployment.
+func deploymentOwner(name string, uid types.UID) metav1.OwnerReference {
+	return metav1.OwnerReference{APIVersion: deploymentKind.GroupVersion().String(), Kind: deploymentKind.Kind, Name: name, UID: uid}
 }
 
 func (c *Client) scaleCanary(ctx context.Context, basis Basis, effect decide.Effect) error {

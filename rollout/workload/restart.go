@@ -120,10 +120,9 @@ func (c *Client) createSurge(ctx context.Context, basis Basis, effect decide.Eff
 	surge.SetNamespace(stable.Namespace)
 	surge.SetName(surgeName(basis.Rollout))
 	surge.SetLabels(labels)
-	surge.SetOwnerReferences([]metav1.OwnerReference{{
-		APIVersion: v1alpha1.GroupVersion.String(), Kind: v1alpha1.KindRollout,
-		Name: basis.Rollout.Name, UID: basis.Rollout.UID, Controller: new(true),
-	}})
+	owner := services.OwnerReference(basis.Rollout)
+	owner.Controller = new(true)
+	surge.SetOwnerReferences([]metav1.OwnerReference{owner})
 	if err := c.linkToStable(ctx, s, surge); err != nil {
 		return err
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -18,10 +17,7 @@ import (
 func (s *snapshot) describe() *services.Workload {
 	w := &services.Workload{
 		Rollout: s.rollout, RevisionLabel: HashLabel, Selector: s.selector, Pods: s.pods, Live: s.live,
-		Owner: metav1.OwnerReference{
-			APIVersion: deploymentKind.GroupVersion().String(), Kind: deploymentKind.Kind,
-			Name: s.rollout.Spec.WorkloadRef.Name, UID: s.rollout.Status.Workload.UID,
-		},
+		Owner: deploymentOwner(s.rollout.Spec.WorkloadRef.Name, s.rollout.Status.Workload.UID),
 	}
 	if s.target == nil {
 		return w

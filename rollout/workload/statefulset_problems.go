@@ -78,12 +78,14 @@ func listRings(ctx context.Context, from client.Reader, namespace string) ([]v1a
 }
 
 // statefulWarnings is Warnings for a StatefulSet.
-func (c *Client) statefulWarnings(ctx context.Context, s *statefulSnapshot) ([]string, error) {
+func (c *Client) statefulWarnings(ctx context.Context, rollout *v1alpha1.Rollout, s *statefulSnapshot) ([]string, error) {
 	warnings := needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template))
 	autoscalers, err := c.autoscalersOf(ctx, statefulSetKind, s.set)
 	for i := range autoscalers {
 		warnings = append(warnings, StatefulSetAutoscalerWarning(&autoscalers[i]))
 	}
+	warnings = append(warnings, PartitionWarning(rollout, s.set))
+	warnings = append(warnings, editWarnings(s.stableTemplate(), &s.set.Spec.Template)...)
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), err
 }
 

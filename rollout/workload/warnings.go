@@ -21,11 +21,7 @@ import (
 // the live Facts that started the release. On error, it still returns the warnings that it found.
 func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts Facts) ([]string, error) {
 	if s := facts.stateful; s != nil {
-		warnings, err := c.statefulWarnings(ctx, s)
-		if text := PartitionWarning(rollout, s.set); text != "" {
-			warnings = append(warnings, text)
-		}
-		return append(warnings, editWarnings(s.stableTemplate(), &s.set.Spec.Template)...), err
+		return c.statefulWarnings(ctx, rollout, s)
 	}
 	s := facts.snapshot
 	if s == nil || s.target == nil {

@@ -32,23 +32,24 @@ type State struct {
 
 // List returns Ready, Reconciling, Stalled and Released, without generations and times.
 func (s State) List(when v1alpha1.ReadyWhen) []metav1.Condition {
-	released := status(s.Progress == Current)
+	released := Status(s.Progress == Current)
 	if s.Progress == InProgress {
 		released = metav1.ConditionUnknown
 	}
-	ready, reconciling, stalled := status(!s.NotReady), false, s.Stalled
+	ready, reconciling, stalled := Status(!s.NotReady), false, s.Stalled
 	if when == v1alpha1.ReadyWhenPromoted {
 		ready, reconciling, stalled = released, s.Progress == InProgress, s.Progress == Failed
 	}
 	return []metav1.Condition{
 		{Type: v1alpha1.ConditionReady, Status: ready, Reason: s.Reason, Message: s.Message},
-		{Type: v1alpha1.ConditionReconciling, Status: status(reconciling), Reason: s.Reason, Message: s.Message},
-		{Type: v1alpha1.ConditionStalled, Status: status(stalled), Reason: s.Reason, Message: s.Message},
+		{Type: v1alpha1.ConditionReconciling, Status: Status(reconciling), Reason: s.Reason, Message: s.Message},
+		{Type: v1alpha1.ConditionStalled, Status: Status(stalled), Reason: s.Reason, Message: s.Message},
 		{Type: v1alpha1.ConditionReleased, Status: released, Reason: cmp.Or(s.ReleasedReason, s.Reason), Message: s.Message},
 	}
 }
 
-func status(isTrue bool) metav1.ConditionStatus {
+// Status returns True or False.
+func Status(isTrue bool) metav1.ConditionStatus {
 	if isTrue {
 		return metav1.ConditionTrue
 	}

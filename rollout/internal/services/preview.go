@@ -70,21 +70,18 @@ func (w *Workload) previewFacts(found preview, slicesOf EndpointSlices) *decide.
 
 // previewProblems returns a problem if the preview Service's name is already in use.
 func (w *Workload) previewProblems(found Observation) []decide.Problem {
+	const field = "spec.traffic.previewServiceName"
 	name := w.Rollout.Spec.PreviewServiceName()
-	message := ""
 	switch {
 	case name == "":
 	case slices.ContainsFunc(found.Backends, func(b decide.Backend) bool { return b.Name == name }):
-		message = "previewServiceName %q is already used by a backend of these routes or by its canary Service: give the preview a name of its own"
+		return []decide.Problem{invalidSpec(field,
+			"previewServiceName %q is already used by a backend of these routes or by its canary Service: give the preview a name of its own", name)}
 	case found.preview.taken:
-		message = "previewServiceName: Service %q exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service"
+		return []decide.Problem{invalidSpec(field,
+			"previewServiceName: Service %q exists and was not made by Weir for this Rollout: give the preview another name, or delete the Service", name)}
 	}
-	if message == "" {
-		return nil
-	}
-	return []decide.Problem{{
-		Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.traffic.previewServiceName", Message: fmt.Sprintf(message, name),
-	}}
+	return nil
 }
 
 // EnsurePreview creates or updates the preview Service. It can repin an existing preview even if the

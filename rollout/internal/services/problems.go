@@ -28,21 +28,13 @@ func (w *Workload) serviceProblems(found Observation) []decide.Problem {
 	}
 	for _, ref := range traffic.ServiceRefs {
 		if !slices.ContainsFunc(found.Backends, func(b decide.Backend) bool { return b.Name == ref.Name }) {
-			problems = append(problems, decide.Problem{
-				Reason: v1alpha1.ReasonInvalidSpec,
-				Field:  "spec.traffic.serviceRefs",
-				Message: fmt.Sprintf("Service %q is not a backend of these routes that selects the pods of %s: correct the name, or leave serviceRefs out",
-					ref.Name, w.title()),
-			})
+			problems = append(problems, invalidSpec(serviceRefsField,
+				"Service %q is not a backend of these routes that selects the pods of %s: correct the name, or leave serviceRefs out", ref.Name, w.title()))
 		}
 	}
 	if len(problems) == 0 && !slices.ContainsFunc(found.Backends, func(b decide.Backend) bool { return !b.Beside }) {
-		problems = append(problems, decide.Problem{
-			Reason: v1alpha1.ReasonInvalidSpec,
-			Field:  "spec.traffic.routeRefs",
-			Message: fmt.Sprintf("no backend of these routes is a Service that selects the pods of %s: correct routeRefs or serviceRefs, or the selector of the Service",
-				w.title()),
-		})
+		problems = append(problems, invalidSpec("spec.traffic.routeRefs",
+			"no backend of these routes is a Service that selects the pods of %s: correct routeRefs or serviceRefs, or the selector of the Service", w.title()))
 	}
 	for _, name := range found.taken {
 		problems = append(problems, unsupported("spec.traffic.routeRefs",
@@ -59,6 +51,10 @@ func (w *Workload) serviceProblems(found Observation) []decide.Problem {
 			name, found.foreignPods[name], w.title()))
 	}
 	return problems
+}
+
+func invalidSpec(field, format string, args ...any) decide.Problem {
+	return decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: field, Message: fmt.Sprintf(format, args...)}
 }
 
 func unsupported(field, format string, args ...any) decide.Problem {
@@ -108,7 +104,7 @@ func (o *Observer) switchProblems(found Observation) []decide.Problem {
 	isDelayOff := o.Rollout.Spec.PropagationDelayBehind(found.LoadBalancer) == 0
 	var problems []decide.Problem
 	invalid := func(format string, args ...any) {
-		problems = append(problems, decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Field: serviceRefsField, Message: fmt.Sprintf(format, args...)})
+		problems = append(problems, invalidSpec(serviceRefsField, format, args...))
 	}
 	for _, name := range switchedNames(o.Rollout) {
 		switch service := o.Services[name]; {
