@@ -326,10 +326,7 @@ func routes(rollout *v1alpha1.Rollout) []v1alpha1.RouteReference {
 
 // pairs pairs each of the user's Services with its canary Service, sorted by name.
 func pairs(services []string) []providers.Pair {
-	if len(services) == 0 {
-		return nil
-	}
-	out := make([]providers.Pair, 0, len(services))
+	var out []providers.Pair
 	for _, name := range slices.Sorted(slices.Values(services)) {
 		out = append(out, providers.Pair{Stable: name, Canary: workload.CanaryServiceName(name)})
 	}

@@ -67,16 +67,12 @@ func (s *TemplateStatus) Reconcile(ctx context.Context, request reconcile.Reques
 	if err != nil {
 		return reconcile.Result{}, err
 	}
-	changed, ok := obj.DeepCopyObject().(client.Object)
-	if !ok {
-		return reconcile.Result{}, fmt.Errorf("cannot copy a %T", obj)
-	}
+	changed := obj.DeepCopyObject().(client.Object)
 	set(templateStatus(changed), ready)
-	if equality.Semantic.DeepEqual(templateStatus(obj), templateStatus(changed)) {
-		return reconcile.Result{RequeueAfter: again}, nil
-	}
-	if err := writeStatus(ctx, s.Writer, changed); err != nil {
-		return reconcile.Result{}, err
+	if !equality.Semantic.DeepEqual(templateStatus(obj), templateStatus(changed)) {
+		if err := writeStatus(ctx, s.Writer, changed); err != nil {
+			return reconcile.Result{}, err
+		}
 	}
 	return reconcile.Result{RequeueAfter: again}, nil
 }
@@ -127,10 +123,7 @@ func templateStatus(obj client.Object) *v1alpha1.AnalysisTemplateStatus {
 	if t, ok := obj.(*v1alpha1.ClusterAnalysisTemplate); ok {
 		return &t.Status
 	}
-	if t, ok := obj.(*v1alpha1.AnalysisTemplate); ok {
-		return &t.Status
-	}
-	return &v1alpha1.AnalysisTemplateStatus{}
+	return &obj.(*v1alpha1.AnalysisTemplate).Status
 }
 
 // set stores the Ready condition in a template's status.

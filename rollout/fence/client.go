@@ -90,10 +90,7 @@ func withoutManagedFields(obj client.Object) client.Object {
 	}
 	shared := reflect.New(reflect.TypeOf(obj).Elem())
 	shared.Elem().Set(reflect.ValueOf(obj).Elem())
-	out, ok := shared.Interface().(client.Object)
-	if !ok {
-		return obj
-	}
+	out := shared.Interface().(client.Object)
 	out.SetManagedFields(nil)
 	return out
 }

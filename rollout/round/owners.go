@@ -131,10 +131,7 @@ func (o *Owners[T]) newest(cached T) T {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	written, ok := o.written[name]
-	if !ok {
-		return cached
-	}
-	if objects.IsOlder(cached, written) && written.GetUID() == cached.GetUID() {
+	if ok && objects.IsOlder(cached, written) && written.GetUID() == cached.GetUID() {
 		return written
 	}
 	delete(o.written, name)

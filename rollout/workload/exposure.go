@@ -25,7 +25,7 @@ import (
 // It runs between the read and the write of each route, so it reads as little as possible: only the canary
 // ReplicaSet, if the decision's snapshot is current.
 func (c *Client) CheckExposure(ctx context.Context, basis Basis, effect decide.Effect) error {
-	s := &snapshot{rollout: basis.Rollout, live: true, scope: canaryPods, podsOf: basis.Rollout.Status.Canary.Revision}
+	s := &snapshot{rollout: basis.Rollout, live: true, podsOf: basis.Rollout.Status.Canary.Revision}
 	basis.current = c.isCurrent(ctx, basis)
 	if effect.AddsBackends() {
 		return fence.Missing(c.services(basis).CheckCanariesExist(ctx))

@@ -196,8 +196,7 @@ func (c *Client) actsPaused(d *appsv1.Deployment) bool {
 		since = c.now()
 		c.resumed.Add(key, since)
 	}
-	at, ok := since.(time.Time)
-	return !ok || c.now().Sub(at) < resumeGrace
+	return c.now().Sub(since.(time.Time)) < resumeGrace
 }
 
 // endHandOver removes the handover lock from the Deployment. If the release ended before the adoption,

@@ -79,9 +79,7 @@ func (in *inspector) inspectInjected(status *v1alpha1.RolloutStatus, wanted int3
 		if state.isBroken() || !state.provenAt.IsZero() {
 			unproven = append(unproven, pod)
 		}
-		if !state.provenAt.IsZero() {
-			fact.Injected.ProvenAt = latest(fact.Injected.ProvenAt, state.provenAt)
-		}
+		fact.Injected.ProvenAt = latest(fact.Injected.ProvenAt, state.provenAt)
 		if state.isBroken() {
 			state.addTo(fact, pod) // The other containers may need it, so they prove nothing either.
 		} else {

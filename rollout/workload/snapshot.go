@@ -44,7 +44,6 @@ type snapshot struct {
 	// pods contains the pods of revision podsOf that match the selector, whatever their controller. It
 	// is set only on live reads with scope canaryPods.
 	pods   []corev1.Pod
-	scope  scope
 	podsOf string
 	// services has the Services that Observe read live and no effect has written since.
 	services services.Reads
@@ -111,7 +110,7 @@ func key(rollout *v1alpha1.Rollout, name string) client.ObjectKey {
 
 // readLive reads the workload from the API server, with the pods in scope.
 func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods scope) (*snapshot, error) {
-	s := &snapshot{rollout: rollout, live: true, read: c.now(), scope: pods}
+	s := &snapshot{rollout: rollout, live: true, read: c.now()}
 	if pods == canaryPods {
 		s.podsOf = rollout.Status.Canary.Revision
 	}
@@ -123,11 +122,10 @@ func (c *Client) readLive(ctx context.Context, rollout *v1alpha1.Rollout, pods s
 	case target.DeletionTimestamp != nil: // A foreground deletion keeps it until its last pod has terminated.
 	default:
 		s.target = target
-		selector, err := metav1.LabelSelectorAsSelector(target.Spec.Selector)
+		s.selector, err = metav1.LabelSelectorAsSelector(target.Spec.Selector)
 		if err != nil {
 			return nil, fmt.Errorf("cannot read spec.selector of Deployment %q: %w", target.Name, err)
 		}
-		s.selector = selector
 	}
 	if err := c.readLiveLists(ctx, s); err != nil {
 		return nil, err
@@ -169,7 +167,7 @@ func (c *Client) readLiveLists(ctx context.Context, s *snapshot) error {
 
 // podSelector returns the selector for the pods in scope, or false if there are none.
 func (s *snapshot) podSelector() (labels.Selector, bool) {
-	if s.target == nil || s.scope == noPods || s.podsOf == "" {
+	if s.target == nil || s.podsOf == "" {
 		return nil, false
 	}
 	of, err := labels.NewRequirement(HashLabel, selection.Equals, []string{s.podsOf})
@@ -181,7 +179,7 @@ func (s *snapshot) podSelector() (labels.Selector, bool) {
 
 // hasPodsOf reports whether a ReplicaSet's pods are in scope.
 func (s *snapshot) hasPodsOf(set set) bool {
-	return s.scope == canaryPods && s.podsOf != "" && set.hash() == s.podsOf
+	return s.podsOf != "" && set.hash() == s.podsOf
 }
 
 func unstructuredDeployment() *unstructured.Unstructured {

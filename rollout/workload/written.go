@@ -40,10 +40,7 @@ func (c *Client) keepWritten(obj client.Object) {
 func (c *Client) newestSet(cached *appsv1.ReplicaSet) *appsv1.ReplicaSet {
 	kept, _ := c.written.Get(cached.UID)
 	written, ok := kept.(*appsv1.ReplicaSet)
-	if !ok {
-		return cached
-	}
-	if objects.IsOlder(cached, written) {
+	if ok && objects.IsOlder(cached, written) {
 		return written
 	}
 	c.written.Remove(cached.UID)

@@ -173,8 +173,7 @@ func (o *Observer) mayBeRecreated(p pair) bool {
 		since = now
 		o.Missed.Add(p.canary.UID, since)
 	}
-	missed, ok := since.(time.Time)
-	return ok && now.Sub(missed) < recreateTimeout
+	return now.Sub(since.(time.Time)) < recreateTimeout
 }
 
 // routed reports whether the Rollout uses routes, or still has routes to restore.
