@@ -171,17 +171,14 @@ func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 		return written
 	}
 	out := targeting{selector: w.fitSelector(service, written.selector, of), ports: maps.Clone(written.ports)}
-	had := w.knownPorts(service)
+	had := w.knownPorts(service, of == newest)
 	for key, target := range written.ports {
 		if listens(of, target) || of != newest && !listens(newest, target) {
 			continue
 		}
 		for _, other := range had[key] {
-			if other.remembered && of == newest { // The port in the status belongs to an older revision.
-				continue
-			}
-			if listens(of, other.target) {
-				out.ports[key] = other.target
+			if listens(of, other) {
+				out.ports[key] = other
 				break
 			}
 		}
@@ -229,20 +226,17 @@ func matches(selector labels.Set, t *corev1.PodTemplateSpec) bool {
 	return selector.AsSelector().Matches(labels.Set(t.Labels))
 }
 
-// knownPort is a candidate target port. remembered is true if it comes from the Rollout's status.
-type knownPort struct {
-	target     intstr.IntOrString
-	remembered bool
-}
-
 // knownPorts returns, by portKey, the current target ports of an overridden Service, and the target ports
 // recorded for the stable revision.
-func (w *Workload) knownPorts(service *corev1.Service) map[string][]knownPort {
-	out := map[string][]knownPort{}
+func (w *Workload) knownPorts(service *corev1.Service, isForNewest bool) map[string][]intstr.IntOrString {
+	out := map[string][]intstr.IntOrString{}
 	if _, ok := service.Annotations[v1alpha1.HeldAnnotation]; ok {
 		for key, target := range w.targetingOf(service).ports {
-			out[key] = append(out[key], knownPort{target: target})
+			out[key] = append(out[key], target)
 		}
+	}
+	if isForNewest {
+		return out // The ports in the status belong to an older revision.
 	}
 	var lines, others []string
 	for _, line := range w.Rollout.Status.Traffic.Ports {
@@ -260,7 +254,7 @@ func (w *Workload) knownPorts(service *corev1.Service) map[string][]knownPort {
 		if len(lines) == 1 && len(service.Spec.Ports) == 1 {
 			key = portKey(&service.Spec.Ports[0]) // The Service's only port may have been renumbered.
 		}
-		out[key] = append(out[key], knownPort{target: intstr.Parse(target), remembered: true})
+		out[key] = append(out[key], intstr.Parse(target))
 	}
 	return out
 }
