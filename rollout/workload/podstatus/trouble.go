@@ -8,6 +8,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/weir-dev/weir/rollout/words"
@@ -121,12 +122,9 @@ func isResized(pod *corev1.Pod, container string, ended time.Time) bool {
 		return p.RestartPolicy == corev1.RestartContainer
 	})
 	limit := resizeTime + time.Duration(ptr.Deref(pod.Spec.TerminationGracePeriodSeconds, 0))*time.Second
-	for _, m := range pod.ManagedFields {
-		if restarts && m.Subresource == "resize" && m.Time != nil && ended.Sub(m.Time.Time) <= limit {
-			return true
-		}
-	}
-	return false
+	return restarts && slices.ContainsFunc(pod.ManagedFields, func(m metav1.ManagedFieldsEntry) bool {
+		return m.Subresource == "resize" && m.Time != nil && ended.Sub(m.Time.Time) <= limit
+	})
 }
 
 // Waiting returns why an unready pod does not start, or nil if the kubelet has given no reason. The text
