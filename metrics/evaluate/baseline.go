@@ -79,9 +79,7 @@ func (e *evaluation) baseline(bg background, canary tally.Counted) baseline {
 	} else if p == nil {
 		return baseline{Control: by.Control(nil), step: by.Window}
 	}
-	if p.Interval > 0 {
-		by.Window = tally.StepFor(p.Interval)
-	}
+	by.Window = tally.StepFor(cmp.Or(p.Interval, canary.Interval))
 	b := baseline{rate: p.Rate * float64(len(e.request.Past(c.Measure).Names)) / float64(len(p.Pods)), step: by.Window, rows: p.Sum}
 	if c.Kind() == judge.Durations {
 		b.load = e.pastLoad(c.measure, p)

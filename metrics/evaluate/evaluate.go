@@ -173,8 +173,6 @@ func (e *evaluation) withStablePods() (_ *evaluation, err error) {
 }
 
 func (e *evaluation) evaluateByType(template metrics.Template, metric v1alpha1.Metric) outcome {
-	var o outcome
-	var err error
 	switch {
 	case e.request.IsRolling() && metrics.UsesRequestSignal(metric):
 		return e.rollingSignal(metric)
@@ -182,14 +180,17 @@ func (e *evaluation) evaluateByType(template metrics.Template, metric v1alpha1.M
 		metric.Type == v1alpha1.MetricCount && metric.Count != nil:
 		return e.events(metric)
 	case metrics.FindsLeak(metric):
-		o, err = e.findLeak(*metric.Gauge)
+		return e.orNoData(e.findLeak(*metric.Gauge))
 	case metric.Type == v1alpha1.MetricGauge && metric.Gauge != nil:
-		o, err = e.gauge(*metric.Gauge)
+		return e.orNoData(e.gauge(*metric.Gauge))
 	case metric.Type == v1alpha1.MetricCondition && metric.Condition != nil:
-		o, err = e.condition(template, *metric.Condition)
-	default:
-		err = &metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("type %s does not say what to measure", metric.Type)}
+		return e.orNoData(e.condition(template, *metric.Condition))
 	}
+	return e.errorOutcome(&metrics.Error{Failure: metrics.BadQuery, Message: fmt.Sprintf("type %s does not say what to measure", metric.Type)})
+}
+
+// orNoData returns o, or the outcome of err if there is one.
+func (e *evaluation) orNoData(o outcome, err error) outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}

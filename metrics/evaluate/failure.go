@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
@@ -62,17 +63,11 @@ func (e *evaluation) ratioLowerBound(c comparison, i experiment, threshold int) 
 	control := i.baseline.Control
 	control.Usual = pick(control.Usual, []int{threshold})
 	again := experiment{all: only(i.all), warm: only(i.warm), stable: only(i.stable), pods: i.pods, loads: make([]judge.Load, len(i.all))}
-	low, high := math.Log(c.tolerated.Relative), math.Log(maxRatio)
-	for range 10 {
-		middle := (low + high) / 2
-		control.Tolerated.Relative = math.Exp(middle)
+	low, _ := numeric.Bisect(math.Log(c.tolerated.Relative), math.Log(maxRatio), 10, func(logRatio float64) bool {
+		control.Tolerated.Relative = math.Exp(logRatio)
 		again.Experiment = e.testConfig(c, control).Begin()
 		again.addWindows(control.Tolerated)
-		if again.Verdict() == v1alpha1.VerdictFail {
-			low = middle
-		} else {
-			high = middle
-		}
-	}
+		return again.Verdict() != v1alpha1.VerdictFail
+	})
 	return math.Exp(low)
 }

@@ -72,11 +72,8 @@ func (s sides) shares(what string) figures {
 	return figures{canary: shareText(s.canary, 1) + what, stable: shareText(s.stable, 1)}.pastIf(s.isPast)
 }
 
-// rates returns each version's bad events per pod run time.
+// rates returns each version's bad events per pod run time. The canary must have run.
 func (s sides) rates() figures {
-	if s.canary.Total <= 0 {
-		return figures{}
-	}
 	seconds, unit := 60.0, " per minute and pod"
 	if seconds*s.canary.Bad < s.canary.Total {
 		seconds, unit = 3600, " per hour and pod"
@@ -91,12 +88,12 @@ func (s sides) rates() figures {
 // figures returns the values for both versions' counts at a threshold.
 func (c comparison) figures(threshold int, seen sides) figures {
 	switch {
+	case seen.canary.Total <= 0:
+		return figures{}
 	case c.PerTime:
 		return seen.rates()
 	case len(c.Bounds) == 0:
 		return seen.shares("")
-	case seen.canary.Total <= 0:
-		return figures{}
 	}
 	bound := c.Bounds[threshold]
 	own, others := c.duration(c.CanaryThreshold(bound)), c.duration(bound)

@@ -18,16 +18,15 @@ func count(n float64) string { return strconv.FormatFloat(math.Round(n), 'f', 0,
 
 // quantity formats a value with three significant digits and an SI suffix, as in "134M".
 func quantity(v float64) string {
-	unit, name := 1.0, ""
 	switch {
 	case v >= 1e9:
-		unit, name = 1e9, "G"
+		return format.Significant(v/1e9, 3) + "G"
 	case v >= 1e6:
-		unit, name = 1e6, "M"
+		return format.Significant(v/1e6, 3) + "M"
 	case v >= 1e4:
-		unit, name = 1e3, "k"
+		return format.Significant(v/1e3, 3) + "k"
 	}
-	return format.Significant(v/unit, 3) + name
+	return format.Significant(v, 3)
 }
 
 // fraction formats counts as in "41/820".
@@ -101,14 +100,13 @@ func (m measure) fraction(n judge.Counts) string {
 
 // runTime formats the total run time of pods.
 func runTime(seconds float64) string {
-	unit, name := 1.0, "s"
 	switch {
 	case seconds >= 2*3600:
-		unit, name = 3600, "h"
+		return count(seconds/3600) + "h of pods"
 	case seconds >= 2*60-1:
-		unit, name = 60, "m"
+		return count(seconds/60) + "m of pods"
 	}
-	return count(seconds/unit) + name + " of pods"
+	return count(seconds) + "s of pods"
 }
 
 // before marks historical values in messages.

@@ -142,8 +142,7 @@ func (e *evaluation) levels(g gauge, at time.Time) (outcome, error) {
 	case isWorse:
 		o.value, o.reason = v1alpha1.VerdictFail, ReasonWorseThanStable
 	case opposite >= beta:
-		o.value, o.reason = v1alpha1.VerdictNoFailure, ReasonNotProven
-		o.message += ", and the pods differ too much to tell whether it is more"
+		o = o.undecided(o.message + ", and the pods differ too much to tell whether it is more")
 		o.passAt = e.atStepAgeTimes(math.Inf(1))
 		o.soonest = o.passAt
 	}
@@ -157,9 +156,7 @@ func (e *evaluation) missingGauge(g gauge) (outcome, error) {
 		return e.noControl("the stable pods have been replaced"), nil
 	}
 	why, err := e.evidence.WhyNoSeries(g.selector, false)
-	if why == "" {
-		why = fmt.Sprintf("the source had no samples of %s of the stable version then", g.selector)
-	}
+	why = cmp.Or(why, fmt.Sprintf("the source had no samples of %s of the stable version then", g.selector))
 	return e.noData(metrics.NoSeries, why, time.Time{}), err
 }
 

@@ -22,11 +22,7 @@ func (e *evaluation) latency() outcome {
 		why := timed.comparison.buckets.Coarse
 		return e.noControl(why).noticing("Buckets", why)
 	}
-	o, err := e.missingHistogram()
-	if err != nil {
-		return e.errorOutcome(err)
-	}
-	return o
+	return e.orNoData(e.missingHistogram())
 }
 
 // allowForFewerPods returns o such that the pods that are left out for lack of memory do not count as low traffic.

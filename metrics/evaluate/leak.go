@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/format"
 	"github.com/weir-dev/weir/metrics/internal/leak"
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/internal/parse"
 	"github.com/weir-dev/weir/metrics/promql"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -94,10 +95,7 @@ func (e *evaluation) levelBefore(value promql.Selector) (highest float64, err er
 
 // medianLevel returns the median of the pods' levels, or zero if there are none.
 func medianLevel(levels map[string]float64) float64 {
-	if len(levels) == 0 {
-		return 0
-	}
-	return slices.Sorted(maps.Values(levels))[len(levels)/2]
+	return numeric.Median(slices.Collect(maps.Values(levels)))
 }
 
 // addLeak merges the outcome of a Gauge with a limit, which counts only after a promotion.

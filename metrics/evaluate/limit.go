@@ -41,13 +41,11 @@ func (e *evaluation) withinLimit(o outcome, canary, stable tally.Counted, keep f
 		users, _ := e.judgeLimit(canary, keep(canary.WithoutProbes(judge.Errors).Of(0)))
 		o = ofUsers(o, users)
 	}
-	if len(stable.Windows) > 0 {
-		if canary.HasProbes() {
-			stable = stable.WithoutProbes(judge.Errors)
-		}
-		bad, total := keep(stable.Of(0)).Since(e.request.StepStart)
-		o.figures = e.withStable(o.figures, bad, total)
+	if canary.HasProbes() {
+		stable = stable.WithoutProbes(judge.Errors)
 	}
+	bad, total := keep(stable.Of(0)).Since(e.request.StepStart)
+	o.figures = e.withStable(o.figures, bad, total)
 	return o
 }
 
@@ -154,8 +152,7 @@ func (e *evaluation) overLimit(o outcome, canary tally.Counted, found judge.Find
 		o.value, o.step, o.reason = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive, ReasonStableFailsToo
 		o.message = fmt.Sprintf("%s, and the stable version breaks the limit, too (%s): the canary is not known to be worse", seenText(c.limit, found), o.stable)
 	case broken(events):
-		o.value, o.step, o.reason = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, ReasonNotProven
-		o.message = seenText(c.limit, found) + ": the next scrape shows whether the stable version breaks the limit, too"
+		o = o.undecided(seenText(c.limit, found) + ": the next scrape shows whether the stable version breaks the limit, too")
 	default:
 		o, _ = e.judgeLimit(canary, events)
 		o = e.withinLimit(o, canary, stable, func(events judge.Windows) judge.Windows {

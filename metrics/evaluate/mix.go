@@ -17,8 +17,8 @@ const mixNote = "stable as if it had the same endpoints"
 
 // allowForMix returns the stable version's counts as if it had the canary's mix of slices, if that is costlier. Clients
 // that bypass a route or stay on their pods give the versions different mixes, and endpoints differ in speed and
-// errors. ok is false if the counts are unchanged.
-func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted, ok bool) {
+// errors. note is empty if the counts are unchanged.
+func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted, note string) {
 	// More than maxFactor would look like an outage.
 	const maxFactor, minFactor = 3, 1.02
 	age := e.request.Now.Sub(e.request.Start)
@@ -36,10 +36,10 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 	// Nothing is known about the slices that only the canary has.
 	const minKnown = 0.9
 	if len(totals) < 2 || known.canary.Total < judge.MinTotal {
-		return stable, false
+		return stable, ""
 	}
 	if _, events := canary.Warm[0].Since(e.request.Start.Add(time.Duration(from) * time.Minute)); known.canary.Total < minKnown*events || !mixDiffers(totals, known) {
-		return stable, false
+		return stable, ""
 	}
 	stable.Windows, stable.Warm = slices.Clone(stable.Windows), slices.Clone(stable.Warm)
 	for threshold := range stable.Windows {
@@ -56,7 +56,7 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 		if all.stable.Bad == 0 || all.ratio() < minFactor {
 			continue
 		}
-		ok = true
+		note = mixNote
 		for _, list := range []*judge.Windows{&stable.Windows[threshold], &stable.Warm[threshold]} {
 			list.Windows = slices.Clone(list.Windows)
 			for i, w := range list.Windows {
@@ -68,7 +68,7 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 			}
 		}
 	}
-	return stable, ok
+	return stable, note
 }
 
 // mixDiffers reports whether the versions' events are divided differently among the slices, beyond chance. all is

@@ -95,10 +95,9 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 
 // setPassed explains a Pass, and returns the notes for its figures. ruledOut may be empty.
 func (o *outcome) setPassed(seen, ruledOut string) (notes []string) {
-	if o.reason, o.message = ReasonMetricsPassed, seen; ruledOut == "" {
-		return nil
+	if o.reason, o.message = ReasonMetricsPassed, seen; ruledOut != "" {
+		o.message += ", which " + ruledOut
 	}
-	o.message += ", which " + ruledOut
 	return []string{ruledOut}
 }
 
@@ -194,10 +193,7 @@ const minStepAge = time.Minute
 
 // passMargin returns the non-inferiority margin for this step. A lower next weight gives a wider margin.
 func (e *evaluation) passMargin(b baseline) judge.Margin {
-	next := 1.0
-	if e.request.NextWeight > 0 {
-		next = float64(e.request.NextWeight) / float64(v1alpha1.FullWeight)
-	}
+	next := float64(cmp.Or(e.request.NextWeight, v1alpha1.FullWeight)) / float64(v1alpha1.FullWeight)
 	margin := judge.Passing(b.rate, next)
 	// A narrower margin would cost a quiet service minutes, and stop hardly more slow versions.
 	const quietRate, quietRelative = 4, 2

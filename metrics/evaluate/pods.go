@@ -30,10 +30,7 @@ type Lives map[string][2]time.Time
 
 // Add extends a pod's lifetime to include first and last.
 func (l Lives) Add(pod string, first, last time.Time) {
-	if life, ok := l[pod]; ok {
-		first, last = tally.Earlier(first, life[0]), tally.Later(last, life[1])
-	}
-	l[pod] = [2]time.Time{first, last}
+	l[pod] = [2]time.Time{tally.Earlier(first, l[pod][0]), tally.Later(last, l[pod][1])}
 }
 
 // By returns the given pods that had started by the given time.

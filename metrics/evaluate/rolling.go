@@ -10,10 +10,7 @@ import (
 // rollingSignal evaluates a signal during a rolling update, in which callers cannot tell the versions apart.
 // It compares the Services with their past, and the versions by their pods' own proxies, if they have any.
 func (e *evaluation) rollingSignal(metric v1alpha1.Metric) outcome {
-	pods, err := e.compareProxies(metric)
-	if err != nil {
-		pods = e.errorOutcome(err) // The Services may still fail.
-	}
+	pods := e.orNoData(e.compareProxies(metric)) // After an error, the Services may still fail.
 	services, _ := feed.Derive(e.evidence, servicesKey, func() (*evaluation, error) { return e.ofServices(), nil })
 	// Cold pods may be arbitrarily slow, so no margin can allow for them.
 	if pods.value == v1alpha1.VerdictFail || metric.Latency != nil && services.hasColdPods {

@@ -48,9 +48,7 @@ func (e *evaluation) coverage(canary tally.Counted, sel tally.VersionSelector) (
 		return c, nil
 	}
 	c.seen, c.newest = known(pods, canary.Owners, up.Owners), tally.Later(c.newest, up.Newest)
-	if canary.Interval == 0 {
-		c.maxAge = tally.MaxAge(up.Interval)
-	}
+	c.maxAge = tally.MaxAge(cmp.Or(canary.Interval, up.Interval))
 	return c, nil
 }
 

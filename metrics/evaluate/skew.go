@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -55,12 +56,10 @@ func (e *evaluation) foundSkew(t skew.Test, slice string) finding {
 	if isAccepted {
 		return finding{}
 	}
-	o, requests := outcome{identities: []v1alpha1.Finding{id}, figures: sides{canary: t.Canary, stable: t.Stable}.shares(" refused")}, "its requests"
-	if o.figures.slice = slice; slice != "" {
-		requests = slice
-	}
+	o := outcome{identities: []v1alpha1.Finding{id}, figures: sides{canary: t.Canary, stable: t.Stable}.shares(" refused")}
+	o.figures.slice = slice
 	o.message = fmt.Sprintf("stable has refused %s of %s since the split (%s of %s before), and the canary %s",
-		percent(skew.Share(t.Stable)), requests, count(t.Before().Bad), count(t.Before().Total), percent(skew.Share(t.Canary)))
+		percent(skew.Share(t.Stable)), cmp.Or(slice, "its requests"), count(t.Before().Bad), count(t.Before().Total), percent(skew.Share(t.Canary)))
 	return finding{skewed, o}
 }
 

@@ -21,10 +21,7 @@ func Later(buckets map[float64]float64, bound, longer float64) float64 {
 		}
 		lower = upper
 	}
-	if all == 0 {
-		return 0
-	}
-	return moved / all
+	return Counts{Bad: moved, Total: all}.share()
 }
 
 // Bounds chooses latency thresholds from a histogram, given as counts by upper bound. It picks the

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"gonum.org/v1/gonum/stat/distuv"
+
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 )
 
 // Past holds the stable pods' counts before a release, indexed by pod, window and threshold. A window is
@@ -300,8 +302,7 @@ func (p Past) capPodOutages() {
 		for i, pod := range p {
 			shares[i] = sum(pod, threshold).share()
 		}
-		slices.Sort(shares)
-		most := 3*shares[len(shares)/2] + coldMargin
+		most := 3*numeric.Median(shares) + coldMargin
 		for _, pod := range p {
 			for windows := range slices.Chunk(pod, blockWindows) {
 				all := sum(windows, threshold)

@@ -20,12 +20,10 @@ const (
 
 // Drift returns the factor by which a metric of the same version may worsen within an hour or two.
 func (k Kind) Drift() float64 {
-	switch k {
-	case Errors, Levels:
+	if k == Errors || k == Levels {
 		return 1.6
-	default:
-		return 2
 	}
+	return 2
 }
 
 // Decline describes a canary that does worse than the stable version did while it had the traffic.

@@ -3,9 +3,11 @@ package judge
 import (
 	"math"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 )
 
 // Heuristic minimums that apply in addition to the statistical tests.
@@ -165,20 +167,8 @@ func (l Limit) Besides(canary, stable Windows, scrape time.Duration) (restOfCana
 // LowerBound returns an anytime-valid lower bound on the share of bad events, with confidence 1-alpha.
 func LowerBound(bad, total, alpha float64) float64 {
 	// Bisect: the evidence against a hypothesized share decreases as that share grows.
-	low, _ := bisect(0, 1, 50, func(share float64) bool { return !(against(above, share).logRatio(bad, total) >= -math.Log(alpha)) })
+	low, _ := numeric.Bisect(0, 1, 50, func(share float64) bool { return !(against(above, share).logRatio(bad, total) >= -math.Log(alpha)) })
 	return low
-}
-
-// bisect repeatedly halves the interval in which isHigh becomes true.
-func bisect(low, high float64, times int, isHigh func(float64) bool) (float64, float64) {
-	for range times {
-		if middle := (low + high) / 2; isHigh(middle) {
-			high = middle
-		} else {
-			low = middle
-		}
-	}
-	return low, high
 }
 
 // refuted reports whether the counts reject the hypothesis that the share is far above the limit.
@@ -189,22 +179,15 @@ func (l Limit) refuted(bad, total float64) bool {
 // needed estimates the number of events needed to pass at the current share of bad events.
 func (l Limit) needed(bad, total float64) float64 {
 	share := Counts{Bad: bad, Total: total}.share()
-	low, high := 0.0, float64(MinTotal)
-	for ; !l.refuted(share*high, high); high *= 2 {
+	isEnough := func(n int) bool { return l.refuted(share*float64(n), float64(n)) }
+	low, high := MinTotal, MinTotal
+	for ; !isEnough(high); high *= 2 {
 		if high > 1e9 {
 			return 0
 		}
 		low = high
 	}
-	for high-low > 1 {
-		middle := math.Floor((low + high) / 2)
-		if l.refuted(share*middle, middle) {
-			high = middle
-		} else {
-			low = middle
-		}
-	}
-	return max(high, MinTotal)
+	return float64(low + sort.Search(high-low, func(more int) bool { return isEnough(low + more) }))
 }
 
 // worse returns the lowest share that counts as far above the limit.

@@ -1,6 +1,10 @@
 package judge
 
-import "math"
+import (
+	"math"
+
+	"github.com/weir-dev/weir/metrics/internal/numeric"
+)
 
 // nonInferiorityTest accumulates evidence that a canary is better than a margin at every threshold.
 type nonInferiorityTest struct {
@@ -190,6 +194,6 @@ func (p *nonInferiorityTest) windowsFor(log float64) float64 {
 		}
 		low = high
 	}
-	_, high = bisect(low, high, 10, enough)
+	_, high = numeric.Bisect(low, high, 10, enough)
 	return p.before + high*p.windows
 }

@@ -66,11 +66,10 @@ func contradicts(list []*labels.Matcher, m *labels.Matcher) bool {
 }
 
 // HasPattern reports whether a selector of a query matches a label with the =~ operator.
-func HasPattern(query, label string) (has bool) {
-	for _, v := range queryNodes[*parser.VectorSelector](query) {
-		has = has || slices.ContainsFunc(v.LabelMatchers, func(m *labels.Matcher) bool { return m.Name == label && m.Type == labels.MatchRegexp })
-	}
-	return has
+func HasPattern(query, label string) bool {
+	return slices.ContainsFunc(queryNodes[*parser.VectorSelector](query), func(v *parser.VectorSelector) bool {
+		return slices.ContainsFunc(v.LabelMatchers, func(m *labels.Matcher) bool { return m.Name == label && m.Type == labels.MatchRegexp })
+	})
 }
 
 // Inputs returns a query for each distinct selector of a query. It finds the series that the selector reads,

@@ -87,14 +87,13 @@ func (s Selector) Idle(wide Selector, m Metric) string {
 // withoutLabel explains that no series has the matcher's label.
 func (s Selector) withoutLabel(c *labels.Matcher, m Metric) string {
 	text := fmt.Sprintf("no series of %s has the label %s", s.name, c.Name)
-	names := slices.Sorted(maps.Keys(m))
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return name == model.MetricNameLabel })
 	for _, name := range names {
 		// Suggest another label that has the right kind of values.
-		if name != model.MetricNameLabel && len(vocabulary(m[name])) > 0 && canMatch(renamed(c, name), m[name]) {
+		if len(vocabulary(m[name])) > 0 && canMatch(renamed(c, name), m[name]) {
 			return text + ": write " + print(renamed(c, name))
 		}
 	}
-	names = slices.DeleteFunc(names, func(name string) bool { return name == model.MetricNameLabel })
 	return text + ": there are " + strings.Join(names, ", ")
 }
 

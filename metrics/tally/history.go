@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/promql"
 )
@@ -206,7 +207,7 @@ func (h *History) advance(m Measure, t *tracked, s metrics.Series, origin judge.
 	}
 	// Errors beyond the number of probes are those of users.
 	return slices.DeleteFunc(increases, func(i judge.Increase) bool {
-		return !t.isBad || i.Time.Sub(h.born[s.Owner]) < startupTime || !m.Probes.IsTooMany(s.Labels, i.Count, median(t.target.gaps()))
+		return !t.isBad || i.Time.Sub(h.born[s.Owner]) < startupTime || !m.Probes.IsTooMany(s.Labels, i.Count, numeric.Median(t.target.gaps()))
 	})
 }
 
@@ -307,7 +308,7 @@ func (h *History) freshness() Freshness {
 			f.Newest, gaps = Later(f.Newest, h.timeOf(t.scrapes[n-1])), append(gaps, t.gaps()...)
 		}
 	}
-	f.Interval = cmp.Or(median(gaps), f.Interval)
+	f.Interval = cmp.Or(numeric.Median(gaps), f.Interval)
 	return f
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
@@ -85,7 +86,7 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 			gaps = append(gaps, gap)
 		}
 	}
-	p.Interval = median(gaps)
+	p.Interval = numeric.Median(gaps)
 	step, first, events, users := StepFor(p.Interval), start, 0.0, 0.0
 	var pods []Counted
 	for _, h := range r.histories {

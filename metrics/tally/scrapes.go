@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
@@ -61,7 +62,7 @@ func IntervalOf(series []metrics.Series) time.Duration {
 		t.see(s.Samples)
 		gaps = append(gaps, t.gaps()...)
 	}
-	return median(gaps)
+	return numeric.Median(gaps)
 }
 
 // MaxAge returns the age at which a sample is stale. It allows for a few missed scrapes.
@@ -157,13 +158,4 @@ func (c Counted) HasBirth(from, to time.Time) bool {
 		}
 	}
 	return false
-}
-
-// median sorts list and returns its median, or zero if it is empty.
-func median(list []time.Duration) time.Duration {
-	if len(list) == 0 {
-		return 0
-	}
-	slices.Sort(list)
-	return list[len(list)/2]
 }

@@ -9,7 +9,8 @@ package shortfall
 
 import (
 	"math"
-	"slices"
+
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 )
 
 // Period counts the requests of both versions.
@@ -102,10 +103,8 @@ func Drift(periods []Period) float64 {
 	if len(changes) < minChanges {
 		return unknownDrift
 	}
-	slices.Sort(changes)
-	slices.Sort(variances)
 	// So few periods can overstate the deviation, which must not hide a loss among few requests.
 	const margin = 1.5
-	deviation := perMedian * changes[len(changes)/2]
-	return math.Sqrt(max(0, deviation*deviation-margin*variances[len(variances)/2]))
+	deviation := perMedian * numeric.Median(changes)
+	return math.Sqrt(max(0, deviation*deviation-margin*numeric.Median(variances)))
 }

@@ -7,8 +7,8 @@ package skew
 
 import (
 	"math"
-	"slices"
 
+	"github.com/weir-dev/weir/metrics/internal/numeric"
 	"github.com/weir-dev/weir/metrics/judge"
 )
 
@@ -93,9 +93,8 @@ func (t Test) variance() float64 {
 	if len(changes) <= 2*recentPeriods { // An earlier release with skew would set the median.
 		return chance
 	}
-	slices.Sort(changes)
 	const medianToDeviation = 1.5
-	drift := medianToDeviation * changes[len(changes)/2] * n
+	drift := medianToDeviation * numeric.Median(changes) * n
 	return max(chance, drift*drift)
 }
 
