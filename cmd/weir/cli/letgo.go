@@ -106,10 +106,10 @@ func (s rolloutOperations) letGoDeployment(ctx context.Context, key client.Objec
 	if err := s.deleteCanaryIngresses(ctx, s.api, s.Rollout, dryRun); err != nil {
 		return err
 	}
-	if err := s.restoreALBIngresses(ctx, key.Namespace, owner, dryRun); err != nil {
+	if err := s.restoreALBIngresses(ctx, key.Namespace, owner, dryRun); err != nil || dryRun {
 		return err
 	}
-	return s.printRemainingCleanup(s.Rollout, deployment, services.Items, dryRun)
+	return s.printRemainingCleanup(s.Rollout, deployment, services.Items)
 }
 
 // warnOfRollout prints that the held template of a workload is about to roll out.
@@ -214,10 +214,7 @@ func isPinned(service *corev1.Service, d *appsv1.Deployment) bool {
 }
 
 // printRemainingCleanup prints the cleanup that remains for the controller or the user.
-func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deployment, services []corev1.Service, dryRun bool) error {
-	if dryRun {
-		return nil
-	}
+func (s *session) printRemainingCleanup(r *v1alpha1.Rollout, d *appsv1.Deployment, services []corev1.Service) error {
 	for i := range services {
 		if _, ok := services[i].Annotations[v1alpha1.HeldAnnotation]; ok && objects.Selects(&services[i], d.Spec.Template.Labels, revisionLabel) {
 			if err := s.printf("Service %s may still have the stable version's ports or selector: apply your manifest again.\n", services[i].Name); err != nil {

@@ -208,11 +208,9 @@ func between(low, high path) string {
 	if len(low) == 0 {
 		return ""
 	}
-	around := append(path{}, high...)
-	for i := range low {
-		around = append(around, low[len(low)-1-i])
-	}
-	return around.String() + "Z"
+	back := slices.Clone(low)
+	slices.Reverse(back)
+	return slices.Concat(high, back).String() + "Z"
 }
 
 // number formats v with at most one decimal.
