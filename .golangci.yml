@@ -81,7 +81,7 @@ linters:
           allow: [$gostd, k8s.io/api/, k8s.io/apimachinery/, github.com/weir-dev/weir/apis/]
         pure:
           list-mode: strict
-          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/internal/predecessor/**", "${base-path}/rollout/internal/image/**", "${base-path}/rollout/words/**", "${base-path}/apis/plaintext/**", "${base-path}/metrics/judge/**", "!$test"]
+          files: ["${base-path}/rollout/decide/**", "${base-path}/rollout/gate/**", "${base-path}/rollout/internal/conditions/**", "${base-path}/rollout/internal/predecessor/**", "${base-path}/rollout/internal/image/**", "${base-path}/rollout/words/**", "${base-path}/apis/plaintext/**", "${base-path}/metrics/judge/**", "${base-path}/metrics/internal/numeric/**", "!$test"]
           allow:
             - bytes$
             - cmp$
@@ -101,6 +101,7 @@ linters:
             - time$
             - unicode
             - github.com/weir-dev/weir/apis/
+            - github.com/weir-dev/weir/metrics/internal/numeric$
             - github.com/weir-dev/weir/metrics/judge$
             - github.com/weir-dev/weir/rollout/gate$
             - github.com/weir-dev/weir/rollout/internal/conditions$
