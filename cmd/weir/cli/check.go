@@ -52,7 +52,7 @@ Rollout; 1 any other error, such as metrics that cannot be read.`,
   kubectl weir check wcr/orders`,
 		ValidArgsFunction: s.completion(s.completeList),
 		RunE: func(cmd *cobra.Command, args []string) (failures error) {
-			names, err := namesOrAll(cmd, "NAME", args, s.rolloutNames)
+			names, err := namesOrAll(cmd, "NAME", "Rollout", args, s.rolloutNames)
 			if err != nil {
 				return err
 			}

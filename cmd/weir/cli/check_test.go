@@ -42,7 +42,7 @@ func TestCheckSeveral(t *testing.T) {
 		"web wcr/shop":    {ExitError, []string{"controller web: it has", "Warn drain-hook wcr/shop: StatefulSet c"}},
 		"deploy typo pay": {ExitFailed, []string{"refers to Deployment typo", "Fail controller"}},
 		"typo":            {ExitError, []string{"does not exist", "!RESULT"}},
-		"--all -n empty":  {ExitError, []string{"--all finds nothing"}},
+		"--all -n empty":  {ExitError, []string{"--all finds no Rollout"}},
 		"--all web":       {ExitError, []string{"use either names or --all"}},
 		"":                {ExitError, []string{"NAME is missing"}},
 	} {

@@ -64,7 +64,7 @@ Of other clusters, it reads those in --remote, in a k8sContext, or in the existi
   kubectl weir init wcr/orders --remote us | kubectl apply -f -`,
 		ValidArgsFunction: s.completion(s.completeWorkloads),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			names, err := namesOrAll(cmd, "WORKLOAD", args, s.workloadNames)
+			names, err := namesOrAll(cmd, "WORKLOAD", "workload", args, s.workloadNames)
 			if err != nil {
 				return err
 			}
@@ -131,12 +131,17 @@ func (s *session) workloadNames(ctx context.Context) (names []string, err error)
 // isOnly is true if the user has named one workload.
 func (s *session) initWorkloads(ctx context.Context, cluster *discovery.Cluster, namespace string, refs []reference, saved *exporters.Snapshot, isOnly bool) (failures error) {
 	var set generate.Set
+	firstWith := map[string]string{} // It maps causes, without the workload's name, to that name.
 	for _, ref := range refs {
 		m, err := s.manifestsFor(ctx, cluster, ref.kind, client.ObjectKey{Namespace: namespace, Name: ref.name}, saved, isOnly)
 		if err == nil && isOnly {
 			return s.printManifests(m)
 		} else if err == nil {
 			err = set.Add(m)
+		} else if cause := strings.ReplaceAll(err.Error(), " "+ref.name, ""); firstWith[cause] == "" {
+			firstWith[cause] = ref.name
+		} else if errors.Is(err, generate.ErrNoAnalysis) {
+			err = fmt.Errorf("%w for %s, as for %s", generate.ErrNoAnalysis, ref.name, firstWith[cause])
 		}
 		failures = errors.Join(failures, err)
 	}

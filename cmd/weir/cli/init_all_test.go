@@ -138,7 +138,8 @@ func TestInitWithoutMetrics(t *testing.T) {
 				t.Errorf("got exit code %d and %q, want a failure and nothing to apply", code, out)
 			}
 			expectCounts(t, messages, map[string]int{
-				"for Deployment pay": 1, "To go on without metrics": 1, "reaches all users": 1, "kind: PodMonitor": tc.monitors, "- port: http\n---\n": tc.monitors,
+				"an analysis for Deployment": 1, "an analysis for pay, as for cart": strings.Count(tc.names, "cart"),
+				"To go on without metrics": 1, "reaches all users": 1, "kind: PodMonitor": tc.monitors, "- port: http\n---\n": tc.monitors,
 			})
 		})
 	}
@@ -247,7 +248,7 @@ func TestInitAllFindsWorkloads(t *testing.T) {
 		"init --all":           {"Rollout cart manages cart", "Canary canary manages pay: run init for that workload alone", `Deployment "web"`, `StatefulSet "db"`},
 		"init sts db other":    {`StatefulSet "db"`, `StatefulSet "other"`},
 		"init a b --metrics f": {"name one workload"},
-		"init --all -n empty":  {"--all finds nothing in this namespace"},
+		"init --all -n empty":  {"--all finds no workload in this namespace"},
 	} {
 		_, err := run(t, append(strings.Fields(args), "--server", server.URL)...)
 		fake.Expect(t, fmt.Sprint(err), want...)
@@ -257,4 +258,9 @@ func TestInitAllFindsWorkloads(t *testing.T) {
 			t.Errorf("completion of %q: got %q and %v, want %q", typed, out, err, want)
 		}
 	}
+}
+
+func TestInitNamesEqualCausesOnce(t *testing.T) {
+	_, messages, _ := initSeveral(t, scrapedShop(t, "cart mail pay", fastAPISeries("pay"), fake.Source("")), "cart mail pay", nil)
+	expectCounts(t, messages, map[string]int{"give the pods prometheus.io/scrape": 1, "for mail, as for cart": 1})
 }

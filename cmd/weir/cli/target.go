@@ -65,13 +65,13 @@ func (s *session) resolveAll(ctx context.Context, arg string) (*target, inspect.
 }
 
 // namesOrAll returns a command's arguments as NAME or TYPE/NAME, or with --all, the result of list.
-func namesOrAll(cmd *cobra.Command, what string, args []string, list func(context.Context) ([]string, error)) (names []string, err error) {
+func namesOrAll(cmd *cobra.Command, what, noun string, args []string, list func(context.Context) ([]string, error)) (names []string, err error) {
 	switch all, _ := cmd.Flags().GetBool("all"); {
 	case all && len(args) > 0:
 		return nil, usageError(cmd, errors.New("use either names or --all"))
 	case all:
 		if names, err = list(cmd.Context()); err == nil && len(names) == 0 {
-			err = errors.New("--all finds nothing in this namespace: choose another with -n")
+			err = fmt.Errorf("--all finds no %s in this namespace: choose another with -n", noun)
 		}
 		return names, err
 	case len(args) == 0:

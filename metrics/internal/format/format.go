@@ -33,7 +33,7 @@ func Missing(why metrics.Failure) string {
 	case metrics.SeveralSeries:
 		return "the query has several values where one is needed: put an aggregation such as sum() around it"
 	case metrics.NotANumber:
-		return "the value of the query is not a finite number: does it divide by zero?"
+		return "the value of the query is not a finite number: does it divide by zero, because the canary gets no requests?"
 	case metrics.StaleData:
 		return "the newest scrape is too old" + LateAdvice
 	default:
