@@ -193,6 +193,8 @@ func (v *View) addNextStep() {
 			v.addNote("At weight 0, the canary gets no requests but those that the step matches or mirrors, or that go to its own Service. Send some, or remove the step.")
 		}
 		v.add(Action{Purpose: "To find out why metrics are missing", Command: v.command("check"), Note: "The step continues when they are back."})
+	case v.Wait.Reason == v1alpha1.WaitShare:
+		v.add(Action{Purpose: "To check the route and the metrics", Command: v.command("check"), Note: "All callers must use the route."})
 	case v.Wait.Reason == v1alpha1.WaitStuck:
 		v.addNote("Push a fix. Unless the pods start, the release fails by itself.")
 	case v.Wait.Reason == v1alpha1.WaitTimedOut: // Only a decision helps.

@@ -122,10 +122,11 @@ func (v *View) OmitRepeats() {
 		if v.Release.StableFailing != "" && m.StableValue != "" {
 			pairs = append(pairs, " ("+words.Line(v.Release.StableFailing)+")", "")
 		}
-	}
-	// No row says why a metric with values is inconclusive.
-	if message := words.Headline(v.Analysis.Message); message != "" && len(v.Evidence.Metrics) > 0 && v.Analysis.Verdict != v1alpha1.VerdictInconclusive {
-		pairs = append(pairs, words.Because(message), "")
+		// No row says why a metric with values is inconclusive.
+		isShown := m.Verdict == v1alpha1.VerdictNoData || m.CanaryValue != "" && v.Analysis.Verdict != v1alpha1.VerdictInconclusive
+		if message := words.Headline(v.Analysis.Message); message != "" && isShown {
+			pairs = append(pairs, words.Because(message), "")
+		}
 	}
 	omit := strings.NewReplacer(pairs...).Replace
 	v.Headline, v.Detail = omit(v.Headline), strings.TrimSpace(omit(v.Detail))

@@ -20,7 +20,7 @@ func TestRelease(t *testing.T) {
 	text := v.reads(payPage)
 	want := []string{"Release 7", "1.4.2", "1.5.0", "Needs approval", "pay is like this.", "Approve sre-leads", "Reject sre-leads...", "Abort...", "Weir rolls the release back."}
 	want = append(want, `data-copy="kubectl weir approve pay sre-leads -n shop --release 7 --uid uid-pay"`)
-	want = append(want, "Traffic", "not confirmed", `width="75%"`, `x="75%" width="25%"`, "accepted by the data plane: unknown", "nothing yet", "Approvals", "Waiting", "Other options", "To roll it back", "To skip the remaining steps")
+	want = append(want, "Traffic", "not confirmed", `width="75%"`, `x="75%" width="25%"`, "accepted by the data plane: unknown", "nothing at this weight", "Approvals", "Waiting", "Other options", "To roll it back", "To skip the remaining steps")
 	inOrder(t, text, append(want, "History", "Approved by", "Promoted", "bob")...)
 	// The Content-Security-Policy forbids inline styles and scripts.
 	if found := regexp.MustCompile(`<[^>]* (style|on[a-z]+)=|<script>|<style>`).FindString(text); found != "" {

@@ -64,7 +64,8 @@ func addsNothing(g explain.Gate, v *explain.View) bool {
 	case g.Type == v1alpha1.GateHold:
 		return g.Name == "" && v.Wait.Reason == v1alpha1.WaitHold
 	case g.Type == v1alpha1.GateAnalysis:
-		return v.Wait.Reason == v1alpha1.WaitMissingData || v.Wait.Reason == v1alpha1.WaitTimedOut && v.Wait.Gate == g.Name
+		reason := v.Wait.Reason
+		return reason == v1alpha1.WaitMissingData || reason == v1alpha1.WaitShare || reason == v1alpha1.WaitTimedOut && v.Wait.Gate == g.Name
 	}
 	isAwaited := v.Wait.Reason == v1alpha1.WaitApproval && len(g.Approvers) == 0 || v.Wait.Reason == v1alpha1.WaitJob && !g.Until.At.IsZero()
 	return isAwaited && v.Wait.Gate == g.Name
@@ -72,7 +73,8 @@ func addsNothing(g explain.Gate, v *explain.View) bool {
 
 // traffic describes the canary's share, and how it was measured.
 func traffic(r *inspect.Report) (lines []string) {
-	if x := r.Facts.Exposure; x.Desired != "" {
+	x := r.Facts.Exposure
+	if isInStatus := r.Wait.Reason == v1alpha1.WaitShare && x.MeasuredRequests > 0; x.Desired != "" && !isInStatus {
 		whole, events := "traffic", "requests"
 		if r.Facts.ByPods {
 			whole, events = "pods", "events"

@@ -104,7 +104,7 @@ func TestWhy(t *testing.T) {
 				r.Status.Analysis.Message = paragraph
 				r.Status.Analysis.Metrics = []v1alpha1.MetricStatus{{Name: "errors", Verdict: v1alpha1.VerdictFail, Canary: "8/742", Stable: "7/6690", Message: "errors 8/742 (1.1%) against 7/6690 (0.10%) of stable"}}
 			}),
-			want: []string{"\n          of stable: 10 times as many", "too many. Its pods are gone.\n"},
+			want: []string{"\n          (0.10%) of stable: 10 times as many", "too many. Its pods are gone.\n"},
 		},
 		"Estimate": {
 			reason: "an estimate is relative to now",
