@@ -24,10 +24,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		step: i.Verdict(), looksWorse: i.Verdict() != v1alpha1.VerdictPass && i.Suspected(), served: i.served, unfair: i.unfairWindows(),
 		newest: canary.Newest, next: e.nextPoll(cmp.Or(canary.Interval, stable.Interval), false),
 	}
-	if i.isAlone(len(i.all) - 1) {
-		seen.stable, seen.isPast = i.Before(worst), true
-		step.stable, step.isPast = seen.stable, true
-	}
+	seen, step = i.orPast(seen, worst), i.orPast(step, worst)
 	decline := i.Decline()
 	if decline != nil {
 		o.excess, o.mayBeChance = decline.Excess(), !decline.IsProven
@@ -81,16 +78,20 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	o.setCounts(c, seen)
 	o.value, o.figures = o.step, c.figures(shown, seen).noting(notes...)
 	o.figures.canaryP95, o.figures.stableP95 = c.percentiles(func(threshold int) sides {
-		s := sidesOf(canary, stable, threshold, e.request.StepStart)
-		if step.isPast {
-			s.stable = i.Before(threshold)
-		}
-		return s
+		return i.orPast(sidesOf(canary, stable, threshold, e.request.StepStart), threshold)
 	})
 	if seen.canary.Total > 0 {
 		o.message += c.noBadSeriesNote(canary, stable)
 	}
 	return o, nil
+}
+
+// orPast returns s with the stable version's past if the canary has all traffic.
+func (i *experiment) orPast(s sides, threshold int) sides {
+	if i.isAlone(len(i.all) - 1) {
+		s.stable, s.isPast = i.Before(threshold), true
+	}
+	return s
 }
 
 // setPassed explains a Pass, and returns the notes for its figures. ruledOut may be empty.

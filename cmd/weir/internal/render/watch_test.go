@@ -23,7 +23,9 @@ func snapshotOf(o explain.Object) (shot inspect.Snapshot) {
 }
 
 // watchText returns what watch prints about o in a pipe.
-func watchText(o explain.Object) string { return logText(snapshotOf(o), "", fixture.Noon) }
+func watchText(o explain.Object) string {
+	return strings.Join(logSections(snapshotOf(o), "", fixture.Noon), "\n")
+}
 
 // crowdedSnapshot returns a release that waits for an approval, with 200 canary pods of which one crashes.
 func crowdedSnapshot(now time.Time) inspect.Snapshot {
@@ -118,7 +120,7 @@ func TestWatchKeepsFailure(t *testing.T) {
 
 func TestWatchClusterFlags(t *testing.T) {
 	shot := crowdedSnapshot(fixture.Noon)
-	fixture.WantTexts(t, logText(shot, " --context prod", fixture.Noon), "--context prod")
+	fixture.WantTexts(t, strings.Join(logSections(shot, " --context prod", fixture.Noon), "\n"), "--context prod")
 }
 
 func TestWatchGates(t *testing.T) {

@@ -37,6 +37,8 @@ type view struct {
 	lines   []string
 	// label is the label of the next line.
 	label string
+	// labeled has the indexes of the lines with a label.
+	labeled []int
 	// nextAt is the index of the first line that says what to do.
 	nextAt int
 	// statusEnd is the index of the first line after the status.
@@ -107,6 +109,9 @@ func (v *view) gap() {
 // add appends painted lines beside the labels.
 func (v *view) add(lines ...string) {
 	for _, line := range lines {
+		if v.label != "" {
+			v.labeled = append(v.labeled, len(v.lines))
+		}
 		v.lines = append(v.lines, v.label+strings.Repeat(" ", max(labelWidth-terminal.Width(v.label), 1))+line)
 		v.label = ""
 	}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -24,34 +23,36 @@ func ChangeLog(w io.Writer, clusterFlags string) func(inspect.Snapshot, time.Tim
 			state = shot.Subject.Standing(now).Badge
 		}
 		// Both texts are for the same time, so a countdown is no change. A release that becomes overdue is one.
-		text, before := logText(shot, clusterFlags, now), logText(last, clusterFlags, now)
-		switch sections, old := logSection.FindAllString(text, -1), logSection.FindAllString(before, -1); {
+		sections, old := logSections(shot, clusterFlags, now), logSections(last, clusterFlags, now)
+		switch {
 		case state != lastState, len(sections) < len(old): // Only the whole view shows that a warning is gone.
-		case text == before:
+		case slices.Equal(sections, old):
 			return nil
 		default:
 			changed := slices.DeleteFunc(sections[1:], func(s string) bool { return slices.Contains(old, s) })
-			text = strings.Join(append(sections[:1], changed...), "\n")
+			sections = append(sections[:1], changed...)
 		}
 		last, lastState = shot, state
-		_, err := fmt.Fprintf(w, "%s %s\n\n", now.Format(time.TimeOnly), text)
+		_, err := fmt.Fprintf(w, "%s %s\n\n", now.Format(time.TimeOnly), strings.Join(sections, "\n"))
 		return err
 	}
 }
 
-// logSection matches a line with the indented lines and the commands below it.
-var logSection = regexp.MustCompile(`.+(\n[^A-Z].*)*`)
-
 // asciiSymbols replaces the view's symbols for logs, whose encoding is unknown.
 var asciiSymbols = strings.NewReplacer("█", "#", "░", "-", "─", "-", "·", "|", "✓", "+", "✕", "x", "●", "*", "○", "o", "↻", ">", "↔", "~", "…", "...")
 
-// logText returns the view for a log.
-func logText(s inspect.Snapshot, clusterFlags string, now time.Time) string {
+// logSections returns the heading and the sections of the view for a log.
+func logSections(s inspect.Snapshot, clusterFlags string, now time.Time) (sections []string) {
 	const maxPods = 10
 	if s.Err != nil {
 		s.Subject = nil // The log has the old data already.
 	}
 	v := view{Snapshot: s, clusterFlags: clusterFlags, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt}}
 	v.draw()
-	return asciiSymbols.Replace(strings.Join(v.lines, "\n"))
+	start := 0
+	for _, end := range append(v.labeled, len(v.lines)) {
+		sections = append(sections, asciiSymbols.Replace(strings.Join(v.lines[start:end], "\n")))
+		start = end
+	}
+	return sections
 }

@@ -207,7 +207,7 @@ func TestFinishedDatacenterInAllViews(t *testing.T) {
 	}
 	fixture.WantTexts(t, why.String(), "Finished "+fared, crashed, "controllerrevision $r -n shop --context x -o")
 	fixture.WantTexts(t, status.String(), fared)
-	fixture.WantTexts(t, logText(snapshotOf(fixture.LateRing()), "", fixture.Noon), fared, crashed, "3.0 GiB")
+	fixture.WantTexts(t, watchText(fixture.LateRing()), fared, crashed, "3.0 GiB")
 }
 
 // whyText returns what why prints about o, if the cluster adds nothing.
