@@ -38,13 +38,15 @@ func keepsUpdatedPods(r *v1alpha1.Rollout) bool {
 		release.Stage == v1alpha1.StageAborted && (r.Status.Canary.Replicas > 0 || state == v1alpha1.ReasonHeld)
 }
 
-// abortEffect describes what a rollback does to the pods, or returns "" if the stable ones are all still there.
+// abortEffect describes what a rollback costs, or returns "" if the stable pods are all there and healthy.
 func abortEffect(r *v1alpha1.Rollout) string {
 	switch {
 	case r.Spec.IsStatefulSet():
 		return "The updated pods restart with the stable template. Their data is not restored."
 	case InPlace(r), isRollingUpdate(r):
 		return "That has to start stable pods, so it takes some time."
+	case r.Status.Release.StableFailing != "":
+		return "The failing stable version then serves all users."
 	}
 	return ""
 }

@@ -134,11 +134,11 @@ func TestKubectlConventions(t *testing.T) {
 
 	w.Push("v3", nil)
 	rows(`shop +WaitingForApproval`)
-	for _, command := range []string{"get shop", "why shop"} {
+	for command, state := range map[string]string{"get shop": "WaitingForApproval", "why shop": "Needs approval"} {
 		inTerminal := fmt.Sprintf("script -qec 'kubectl weir %s' /dev/null", command)
-		w.expect(inTerminal, `\x1b\[33mWaitingForApproval\x1b\[0m`)
+		w.expect(inTerminal, `\x1b\[33m`+state+`\x1b\[0m`)
 		for _, plain := range []string{"NO_COLOR=1 " + inTerminal, "kubectl weir " + command} {
-			w.expect(plain, `^[^\x1b]*WaitingForApproval[^\x1b]*$`)
+			w.expect(plain, `^[^\x1b]*`+state+`[^\x1b]*$`)
 		}
 	}
 	w.expect("kubectl weir approve --gate sre-leads -l team=other -y", "^No rollout waits")

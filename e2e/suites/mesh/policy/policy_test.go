@@ -168,7 +168,7 @@ func TestAbortInOutage(t *testing.T) {
 		return framework.Expect(canary.Spec.Selector["pod-template-hash"] == stable, "it selects %v", canary.Spec.Selector)
 	})
 	m.Await("the status to say so", says("may still get traffic"))
-	if why := m.Weir(0, framework.Admin, "why", framework.Name); strings.Contains(why, "Nothing to do") || !strings.Contains(why, "linkerd.policy") {
+	if why := m.Weir(0, framework.Admin, "why", framework.Name); strings.Contains(why, "Weir removes the canary") || !strings.Contains(why, "linkerd.policy") {
 		t.Errorf("why does not point to the policy controller:\n%s", why)
 	}
 	m.start()
