@@ -10,7 +10,7 @@ spec:
       labels: {app: {{$name}}}
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "8080", prometheus.io/interval: 15s}
     spec:
-      containers: [{name: shop, image: "weir.dev/shop:v1"}]
+      containers: [{name: shop, image: "weir.dev/shop:v1", env: [{name: LATENCY, value: 20ms*/1.5}]}]
 ---
 apiVersion: v1
 kind: Service
