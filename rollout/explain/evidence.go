@@ -114,7 +114,7 @@ func (v *View) OmitRepeats() {
 	for i, row := range v.Evidence.Metrics {
 		m := &v.Analysis.Metrics[i]
 		if m.Decisive && m.CanaryValue != "" {
-			pairs = append(pairs, ". "+row.Headline, " because of the metric "+words.Line(m.Name))
+			pairs = append(pairs, ". "+row.Headline, fmt.Sprintf(" because of the metric %q", words.Line(m.Name)))
 		}
 		if finding := words.Line(m.Name + ": " + m.Message); row.Verdict == needsDecision && !slices.ContainsFunc(v.Gates, gate.IsSkew) {
 			pairs = append(pairs, words.Capitalize(words.Sentence(finding)), "", ": "+finding, "")

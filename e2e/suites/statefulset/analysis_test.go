@@ -53,7 +53,7 @@ func TestBadMetrics(t *testing.T) {
 		t.Errorf("the analysis did not fail the first step: %s", framework.Describe(r))
 	}
 	s.ExpectCreated("shop-2 v2", "shop-2 v1")
-	expectText(t, weir(s, 0, "why", "--details"), "because of the metric errors", "% bad")
+	expectText(t, weir(s, 0, "why", "--details"), `because of the metric "errors"`, "% bad")
 	s.NoneFailed("v2")
 }
 

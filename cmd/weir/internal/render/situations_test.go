@@ -40,7 +40,7 @@ func TestWhyFitsOneScreen(t *testing.T) {
 	for name, want := range map[string][]string{
 		"analyzing":      {"Analyzing Weir acts next", "latency p95", "Nothing to do", "kubectl logs -l pod-template-hash="},
 		"looks-worse":    {"Looks worse a person should look", "kubectl weir abort"},
-		"rolled-back":    {"Rolled back a person must act", "because of the metric latency", "p95 409ms p95 319ms Fail", "stable v1 serves"},
+		"rolled-back":    {"Rolled back a person must act", `because of the metric "latency"`, "p95 409ms p95 319ms Fail", "stable v1 serves"},
 		"held":           {"Held a person must act", "redirected 0% Needs a decision", "kubectl weir approve shop finding-"},
 		"approval":       {"Needs approval a person must act", "Pass", "kubectl weir approve"},
 		"no-metrics":     {"Metrics are missing", "No data", "kubectl weir check"},
