@@ -121,8 +121,8 @@ http_request_duration_seconds_count 5002
 		t.Fatal(err)
 	}
 	for i, s := range p.Steps {
-		if gate := m.Rollout.Spec.Steps[i].Gates.Analysis; gate != nil {
-			t.Errorf("step %d requires %s, want the default", i+1, gate.Require)
+		if gate := m.Rollout.Spec.Steps[i].Gates.Analysis; (gate == nil) != (i >= 9) {
+			t.Errorf("step %d has the gate %v, want the default from 50 percent on", i+1, gate)
 		}
 		if want := without.Steps[i].Lasts.Duration; s.End != plan.EndPassed || i > 0 && s.Lasts.Duration > want {
 			t.Errorf("step %d ends as %s after %s, and without the limits after %s", i+1, s.End, s.Lasts.Duration, want)

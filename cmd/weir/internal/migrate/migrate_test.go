@@ -161,7 +161,8 @@ func TestFlagger(t *testing.T) {
 	own := canary("istio", "stepWeight: 50, metrics: [{name: own, templateRef: {name: t}, thresholdRange: {max: 0.5}}]")
 	run(t, map[string]testCase{
 		"StepWeight": {old: canary("istio", "stepWeight: 20, maxWeight: 50, interval: 1s"), want: []string{
-			"[{kind:VirtualService,name:front}]", "!LOST", "steps:[{weight:20,gates:{hold:10s}},{weight:40,gates:{hold:10s}},{weight:60,gates:{hold:10s}},{weight:100,gates:{hold:0s}}]",
+			"[{kind:VirtualService,name:front}]", "!LOST",
+			"steps:[{weight:20,gates:{hold:10s,analysis:{require:NoFailure}}},{weight:40,gates:{hold:10s}},{weight:60,gates:{hold:10s}},{weight:100,gates:{hold:0s}}]",
 		}},
 		"Hooks": {
 			old: canary("gatewayapi:v1", "stepWeights: [5], webhooks: [{name: a, type: confirm-rollout}, {name: b, type: pre-rollout}, {name: c}, {name: d, type: confirm-promotion}, "+load+"]"),
@@ -176,7 +177,7 @@ func TestFlagger(t *testing.T) {
 		},
 		"GateInEachStep": {
 			old:  canary("istio", "stepWeights: [5, 10], webhooks: [{name: a, type: confirm-traffic-increase}]"),
-			want: []string{"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:5,gates:{hold:1m}},{weight:10,gates:{hold:1m}},{weight:100,gates:{hold:0s}}]"},
+			want: []string{"steps:[{weight:0,gates:{hold:0s,approvals:[{name:a}]}},{weight:5,gates:{hold:1m,analysis:{require:NoFailure}}},{weight:10,gates:{hold:1m}},{weight:100,gates:{hold:0s}}]"},
 		},
 		"BlueGreen": {old: canary("", "iterations: 3, webhooks: ["+load+"]"), want: []string{"previewServiceName:front-preview", "replicas:100%,gates:{hold:3m,approvals:[{name:load}]}"}},
 		"Matches": {
@@ -271,7 +272,7 @@ func TestLimitsKeepTheTime(t *testing.T) {
 	}
 	run(t, map[string]testCase{
 		"ShortAndLongPause": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}, {pause: {duration: 1m}}, {setWeight: 20}, {pause: {duration: 5m}}]}"), limit, []string{
-			"steps:[{weight:5,gates:{hold:1m}},{weight:20,gates:{hold:5m}},{weight:100,gates:{hold:0s}}]", "name:own,type:Condition,role:Guardrail",
+			"steps:[{weight:5,gates:{hold:1m,analysis:{require:NoFailure}}},{weight:20,gates:{hold:5m}},{weight:100,gates:{hold:0s}}]", "name:own,type:Condition,role:Guardrail",
 		}},
 		"OnlyAdvisory": {argo("canary: {analysis: {templates: [{templateName: t}]}, steps: [{setWeight: 5}]}"), limit + ", dryRun: [{metricName: own}]", []string{"!Guardrail"}},
 		"ArgoPreview": {argo("blueGreen: {activeService: front, prePromotionAnalysis: {templates: [{templateName: t}]}}"), limit, []string{

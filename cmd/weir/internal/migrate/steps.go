@@ -113,9 +113,9 @@ func (c *Conversion) finishSteps() {
 		last := c.Spec.Steps[n-1].Gates
 		last.Hold = duration(max(last.Hold.Or(0), c.lateHold))
 	}
-	for _, s := range c.Spec.Steps {
+	for i, s := range c.Spec.Steps {
 		mayGetFew := weightOf(s) == 0 && len(c.comparison.Metrics)+len(c.Limits) > 0
-		if !isWithoutTraffic(s) && mayGetFew {
+		if !isWithoutTraffic(s) && mayGetFew || c.mayPassLater(i) {
 			s.Gates.Analysis = &v1alpha1.AnalysisGate{Require: v1alpha1.RequireNoFailure}
 		}
 	}
@@ -125,6 +125,15 @@ func (c *Conversion) finishSteps() {
 	if !c.hasRoutes() && slices.ContainsFunc(c.Spec.Steps, func(s v1alpha1.Step) bool { return weightOf(s) > 0 && weightOf(s) < v1alpha1.FullWeight }) {
 		c.change("without a route, the canary's share follows its number of pods, and is at most half until the weight is 100: 'kubectl weir plan' prints the shares")
 	}
+}
+
+// mayPassLater reports whether a step is too short for the comparison to pass, and the next one can still compare
+// the versions at no more than half of the traffic.
+func (c *Conversion) mayPassLater(i int) bool {
+	const timeToPass = 3 * time.Minute
+	s, next := c.Spec.Steps[i], weightOf(c.Spec.Steps[min(i+1, len(c.Spec.Steps)-1)])
+	isShort := s.Gates.Hold.Or(0) < timeToPass && s.Gates.Analysis == nil && len(s.Gates.Approvals) == 0
+	return isShort && len(c.comparison.Metrics) > 0 && 0 < weightOf(s) && weightOf(s) < next && next <= v1alpha1.FullWeight/2
 }
 
 // canMatch reports whether the routes can mirror requests, keep sessions and match several headers.
