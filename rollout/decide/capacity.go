@@ -77,12 +77,12 @@ func (o *observation) isCanaryGrowing() bool {
 // A restore or a forced deletion of the Rollout leaves such pods.
 func (o *observation) lastServer() *podGroup {
 	switch {
-	case o.stage.UnderWay(), !o.isManaged(), o.st.Record.Unmet, o.takesPlaces(), o.in.Target.Replicas == 0:
+	case o.stage.UnderWay(), o.unmanaged, o.st.Record.Unmet, o.takesPlaces(), o.in.Target.Replicas == 0:
 		return nil
 	}
 	return find(o.canaries(), func(g *podGroup) bool {
 		isSelected := len(o.userServices) == 0 || slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.selects(g.Hash) })
-		isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g)
+		isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g) && !o.deleting
 		return isSelected && isNeeded
 	})
 }

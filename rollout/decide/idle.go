@@ -177,6 +177,10 @@ func (d *decider) leave() {
 	if t.UID != "" && !d.unmanaged && !d.applyDeletionPolicy() {
 		return
 	}
+	if last := d.lastServer(); last != nil {
+		d.awaitAs(d.stableWait(last.Hash, d.stableRemedy()))
+		return
+	}
 	if t.UID != "" && t.Label == d.in.Rollout.Name {
 		d.do(Effect{Kind: EffectUnlabel, Revision: t.Revision, Why: "the Rollout is being deleted"})
 		if d.held && t.Revision != d.st.Stable.Revision && !d.in.Memory.isFailing(Effect{Kind: EffectUnlabel}) {
