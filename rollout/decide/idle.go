@@ -178,7 +178,11 @@ func (d *decider) leave() {
 		return
 	}
 	if last := d.lastServer(); last != nil {
-		d.awaitAs(d.stableWait(last.Hash, d.stableRemedy()))
+		remedy := d.stableRemedy()
+		if d.held && d.stable == nil { // A paused Deployment creates no ReplicaSet.
+			remedy = "run " + d.resumeCommand()
+		}
+		d.awaitAs(d.stableWait(last.Hash, remedy))
 		return
 	}
 	if t.UID != "" && t.Label == d.in.Rollout.Name {

@@ -2,6 +2,7 @@ package decide
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -181,5 +182,17 @@ func TestRestoredCanaryNeedsApproval(t *testing.T) {
 	in.Rollout.Spec.Steps[1].Gates.Approvals = nil
 	if got := settled(in).Record.StandIn; got != "wc" {
 		t.Errorf("the fallback is %q, want the canary", got)
+	}
+}
+
+// A paused Deployment creates no ReplicaSet, so only a person can end this wait.
+func TestDeletionNamesResumeForRestoredCanary(t *testing.T) {
+	in := atRest("wc", "cc", func(in *Input) {
+		in.Sets = release(nil).Sets[1:]
+		in.Rollout.Spec.DeletionPolicy, in.Rollout.DeletionTimestamp = v1alpha1.DeletionKeepPaused, &metav1.Time{Time: now}
+	})
+	const want = "kubectl rollout resume deployment/"
+	if got := Decide(in).Waiting; got.Reason != WaitStable || !strings.Contains(got.Remedy, want) {
+		t.Errorf("got the wait %+v, want one for stable pods whose remedy has %q", got, want)
 	}
 }
