@@ -87,12 +87,12 @@ func (d *decision) takeGate(args []string) string {
 	return args[0]
 }
 
-// resolveGate completes the gate. A finding or a ring's own gate must be named, because it accepts a risk.
+// resolveGate completes the gate. A finding, a ring's own gate or another system's must be named, because of the risk.
 func (d *decision) resolveGate(s *explain.Subject) error {
 	switch open := s.PendingApprovals(); {
-	case !d.omitsGate:
+	case !d.omitsGate, d.flags.Changed("gate"): // An empty --gate is not an omitted one either.
 		d.gate = s.GateToApprove(d.gate)
-	case len(open) == 1 && s.Occasion(open[0]) == 0 && s.FindingGate() == "":
+	case len(open) == 1 && s.Occasion(open[0]) == 0 && s.ChannelOf(open[0]) == "" && s.FindingGate() == "":
 		d.gate = open[0]
 	default:
 		return fmt.Errorf("GATE is missing: %s shows what %s waits for", words.Command("why", s.Reference()), s.Title)

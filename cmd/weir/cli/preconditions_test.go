@@ -90,17 +90,25 @@ func TestOmittedGate(t *testing.T) {
 		return v1alpha1.GateStatus{Type: v1alpha1.GateApproval, Name: name, State: v1alpha1.GateWaiting, AskedAt: &metav1.Time{Time: fixture.Noon}}
 	}
 	for name, tc := range map[string]struct {
-		args        []string
+		args, flags []string
 		gates, risk []v1alpha1.GateStatus
 		want        string
 	}{
 		"OnlyGate":      {args: []string{"shop"}, gates: []v1alpha1.GateStatus{open("dba")}, want: "dba"},
 		"UnsetVariable": {args: []string{"shop", ""}, gates: []v1alpha1.GateStatus{open("dba")}},
+		"EmptyFlag":     {args: []string{"shop"}, flags: []string{"--gate="}, gates: []v1alpha1.GateStatus{open("dba")}},
+		"OtherSystem":   {args: []string{"shop"}, gates: []v1alpha1.GateStatus{open("board")}},
 		"TwoGates":      {args: []string{"shop"}, gates: []v1alpha1.GateStatus{open("dba"), open("sre")}},
 		"Risk":          {args: []string{"shop"}, risk: []v1alpha1.GateStatus{open(v1alpha1.GateRepaired)}},
 	} {
 		ring, d := fixture.Ring(), &decision{action: v1alpha1.ActionApprove}
 		ring.Status.Release.Gates, ring.Status.Release.SafetyGates = tc.gates, tc.risk
+		ring.Spec.Between.Approvals = []v1alpha1.ApprovalGate{{Name: "board", ChannelRef: &v1alpha1.ChannelReference{Name: "changes"}}}
+		d.bind(&cobra.Command{}, "")
+		d.flags.StringVar(&d.gate, "gate", "", "")
+		if err := d.flags.Parse(tc.flags); err != nil {
+			t.Fatal(err)
+		}
 		d.takeGate(tc.args)
 		if err := d.resolveGate(explain.SubjectOf(ring)); d.gate != tc.want {
 			t.Errorf("%s: got the gate %q and %v, want %q", name, d.gate, err, tc.want)
