@@ -47,3 +47,26 @@ func TestFailingStableAdvisesPromotion(t *testing.T) {
 		}
 	}
 }
+
+func TestRingFindingIsNoAnalysis(t *testing.T) {
+	r, hold := &v1alpha1.CassandraRollout{}, gate.HarmGate("Nodes of eu keep crashing", "wcr/shop").GateStatus
+	hold.Findings = []v1alpha1.Finding{{Type: v1alpha1.FindingCrashes}}
+	r.Status.Conditions, r.Status.Release.Stage, r.Status.Release.Gates = ready(v1alpha1.ReasonHeld), v1alpha1.StageProgressing, []v1alpha1.GateStatus{hold}
+	v := SubjectOf(r).View(noon)
+	if g := v.StepGates[0]; g.Title != "Needs a decision" || g.Text != hold.Message {
+		t.Errorf("got the gate %q: %q", g.Title, g.Text)
+	}
+	if got := v.Buttons()[0].Label; got != "Accept and continue..." {
+		t.Errorf("got the button %q", got)
+	}
+}
+
+func TestResumeContinuesRingRollback(t *testing.T) {
+	for stage, want := range map[v1alpha1.Stage]string{v1alpha1.StageRollingBack: "To continue the rollback", v1alpha1.StageProgressing: "To end the pause"} {
+		r := &v1alpha1.CassandraRollout{Spec: v1alpha1.CassandraRolloutSpec{Paused: true}}
+		r.Status.Conditions, r.Status.Release.Stage, r.Status.Wait.Reason = ready(v1alpha1.ReasonPaused), stage, v1alpha1.WaitPaused
+		if got := SubjectOf(r).View(noon).Actions[0]; got.Purpose != want || !strings.Contains(got.Command, "resume") {
+			t.Errorf("%s: got %q, want %q", stage, got, want)
+		}
+	}
+}

@@ -93,7 +93,9 @@ func (v *View) addActions() {
 	if v.Wait.Remedy != "" {
 		v.addNote(words.Sentence(v.Wait.Remedy))
 	}
-	if v.IsPaused {
+	if v.IsPaused && v.ring != nil && v.Release.Stage == v1alpha1.StageRollingBack && v.Wait.Reason == v1alpha1.WaitPaused {
+		v.add(Action{Purpose: "To continue the rollback", Command: v.command("resume")})
+	} else if v.IsPaused {
 		v.add(Action{Purpose: "To end the pause", Command: v.command("resume"), Note: "New templates, approvals and promotions take effect then."})
 	}
 	if v.Wait.Reason == v1alpha1.WaitPredecessor && v.Wait.Predecessor != nil {

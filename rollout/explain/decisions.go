@@ -84,7 +84,7 @@ var safetyGateRisks = map[string]string{
 func (s *Subject) gateDecisions(risks map[string]string) []Decision {
 	var all []Decision
 	if name := s.FindingGate(); name != "" {
-		all = append(all, Decision{Label: "Accept the difference...", Action: v1alpha1.ActionApprove, Gate: name, Consequence: acceptanceEffect})
+		all = append(all, Decision{Label: "Accept and continue...", Action: v1alpha1.ActionApprove, Gate: name, Consequence: acceptanceEffect})
 	}
 	var rejection string
 	if len(s.finishedDatacenters()) > 0 { // Users may expect a rejection to take those back.
