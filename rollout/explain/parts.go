@@ -94,20 +94,24 @@ func (e *Ring) Standing() string {
 
 // Parts returns the non-empty sections that follow the gates.
 func (e *Ring) Parts() []Part {
-	found := make([]string, len(e.Checks))
-	for i, check := range e.Checks {
-		found[i] = strings.TrimSuffix(fmt.Sprintf("%s %s: %s", check.Result, check.Name, check.Message), ": ")
-	}
 	return nonEmpty([]Part{
 		{Title: "Warnings", Lines: e.Warnings, IsProse: true},
 		{Title: "Evidence", Lines: e.Evidence, IsProse: true},
 		{Title: FinishedTitle, Lines: e.Finished, IsProse: true},
-		{Title: "Checks", Lines: found, IsProse: true},
+		{Title: "Checks", Lines: CheckLines(e.Checks), IsProse: true},
 		{Title: "Problems", Lines: e.Obstacles},
 		{Title: pendingTitle, Lines: e.Pending},
 		{Title: "Missing permissions", Lines: e.Unseen},
 		{Title: "Next steps", Lines: e.Next},
 	})
+}
+
+// CheckLines describes checks of a ring.
+func CheckLines(checks []v1alpha1.CassandraCheck) (lines []string) {
+	for _, c := range checks {
+		lines = append(lines, words.Join(": ", string(c.Result)+" "+c.Name, c.Message))
+	}
+	return lines
 }
 
 // nonEmpty returns the non-empty parts, with [words.Line] applied to each line.

@@ -8,12 +8,10 @@ import (
 	"github.com/weir-dev/weir/rollout/explain"
 )
 
-// printReport prints text without unprintable characters. On a terminal, it highlights the state in the
-// first line.
+// printReport prints text without unprintable characters. On a terminal, it highlights the state that begins it.
 func printReport(w io.Writer, state explain.Standing, text string) error {
-	palette, lines := terminal.PaletteFor(w), strings.Split(Multiline(text).String(), "\n")
-	lines[0] = strings.Replace(lines[0], state.Status, palette.Paint(toneStyle(state.Badge.Tone), state.Status), 1)
-	_, err := io.WriteString(w, strings.Join(lines, "\n"))
+	painted := terminal.PaletteFor(w).Paint(toneStyle(state.Badge.Tone), state.Status)
+	_, err := io.WriteString(w, strings.Replace(Multiline(text).String(), state.Status, painted, 1))
 	return err
 }
 

@@ -59,11 +59,3 @@ func asOf(e *explain.Findings, now time.Time) string {
 	}
 	return "as of " + age(now, e.AsOf) + " ago"
 }
-
-// checkLines describes the checks of a ring that did not pass.
-func checkLines(v *explain.View) (lines []string) {
-	for _, c := range v.Checks {
-		lines = append(lines, words.Join(": ", string(c.Result)+" "+c.Name, c.Message))
-	}
-	return lines
-}

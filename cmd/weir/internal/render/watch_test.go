@@ -188,3 +188,17 @@ func TestListShowsNoOutdatedShare(t *testing.T) {
 		}
 	}
 }
+
+// TestWatchDropsLogsFirst checks that the command for the logs never displaces the state of the pods.
+func TestWatchDropsLogsFirst(t *testing.T) {
+	shot := crowdedSnapshot(fixture.Noon)
+	shot.Subject.Object.(*v1alpha1.Rollout).Status.Canary = v1alpha1.RevisionStatus{Revision: "b", Replicas: 200}
+	picture := Picture(shot, "", terminal.Palette{}, fixture.Noon)
+	for height := 1; height < 40; height++ {
+		if got := strings.Join(picture(60, height), "\n"); strings.Contains(got, "kubectl logs") && !strings.Contains(got, "CrashLoopBackOff") {
+			t.Errorf("%d rows have room for the logs, but not for the pod that crashes:\n%s", height, got)
+		}
+	}
+	fixture.WantTexts(t, strings.Join(picture(60, 40), "\n"), "kubectl logs")
+	fixture.WantTexts(t, watchText(shot.Subject.Object), "kubectl logs")
+}

@@ -19,8 +19,8 @@ const labelWidth = 10
 type detail struct {
 	// pods limits the lines for the pods of a version or the nodes of a datacenter, and proseLines those of a message.
 	pods, proseLines int
-	// statistics explains the verdict of each metric. spacing puts empty lines between sections.
-	statistics, spacing bool
+	// statistics explains the verdict of each metric. spacing puts empty lines between sections. logs adds the way to the logs.
+	statistics, spacing, logs bool
 }
 
 // A view lays a snapshot out in lines.
@@ -51,10 +51,10 @@ func Picture(s inspect.Snapshot, clusterFlags string, palette terminal.Palette, 
 		const all, few = math.MaxInt, 3
 		var details []detail
 		for pods := height; pods > few; pods -= 1 + pods/8 {
-			details = append(details, detail{pods, all, false, true})
+			details = append(details, detail{pods, all, false, true, true})
 		}
-		details = append(details, detail{few + 1, all, false, true}, detail{few, all, false, true},
-			detail{few, all, false, false}, detail{0, all, false, false}, detail{0, few, false, false})
+		details = append(details, detail{few + 1, all, false, true, true}, detail{few, all, false, true, true},
+			detail{few, all, false, false, false}, detail{0, all, false, false, false}, detail{0, few, false, false, false})
 		var v view
 		for _, d := range details {
 			v = view{Snapshot: s, clusterFlags: clusterFlags, detail: d, Palette: palette, now: now, width: width}

@@ -47,7 +47,7 @@ func logSections(s inspect.Snapshot, clusterFlags string, now time.Time) (sectio
 	if s.Err != nil {
 		s.Subject = nil // The log has the old data already.
 	}
-	v := view{Snapshot: s, clusterFlags: clusterFlags, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt}}
+	v := view{Snapshot: s, clusterFlags: clusterFlags, now: now, width: textWidth, detail: detail{pods: maxPods, proseLines: math.MaxInt, logs: true}}
 	v.draw()
 	start := 0
 	for _, end := range append(v.labeled, len(v.lines)) {

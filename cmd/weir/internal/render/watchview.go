@@ -42,7 +42,7 @@ func (v *view) draw() {
 		v.gates(v.release.StepGates)
 		v.datacenters(r)
 		v.evidence()
-		v.paragraphs("Checks", checkLines(v.release)...)
+		v.paragraphs("Checks", explain.CheckLines(v.release.Checks)...)
 		if at := r.Status.CheckedAt; at != nil && len(v.release.Checks) > 0 {
 			v.prose("", terminal.Faint, "as of "+age(v.now, at.Time)+" ago")
 		}
@@ -179,7 +179,7 @@ const ShortUID = 8
 
 // actions draws the actions and the way to the logs. Each command has a line of its own.
 func (v *view) actions(actions []explain.Action) {
-	if logs := v.release.Logs; logs != nil {
+	if logs := v.release.Logs; logs != nil && v.logs {
 		actions = append(slices.Clip(actions), *logs)
 	}
 	v.section("Next")

@@ -24,7 +24,7 @@ const briefHeight = 20
 func Why(w io.Writer, r *inspect.Report, clusterFlags string, withDetails bool, now time.Time) error {
 	v := view{
 		release: r.View, Palette: terminal.PaletteFor(w), clusterFlags: clusterFlags, now: now, width: textWidth,
-		detail: detail{proseLines: math.MaxInt, statistics: withDetails, spacing: true},
+		detail: detail{proseLines: math.MaxInt, statistics: withDetails, spacing: true, logs: true},
 	}
 	r.OmitRepeats()
 	v.heading(r.Outage, r.Outdated)
@@ -42,7 +42,7 @@ func Why(w io.Writer, r *inspect.Report, clusterFlags string, withDetails bool, 
 		v.paragraphs("Class", r.Facts.Class.Lines()...)
 	}
 	v.evidence()
-	v.paragraphs("Checks", checkLines(r.View)...)
+	v.paragraphs("Checks", explain.CheckLines(r.Checks)...)
 	v.gap()
 	v.actions(slices.DeleteFunc(slices.Clone(r.Actions), func(a explain.Action) bool { return a.IsRare && !withDetails }))
 	v.prose("", terminal.Plain, r.Denied)
