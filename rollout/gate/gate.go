@@ -70,7 +70,10 @@ type Gate struct {
 func (g *Gate) Summary() string {
 	switch g.Wait.Reason {
 	case WaitHold:
-		if g.Name == slicesName || g.Name == countersName {
+		switch g.Name {
+		case slicesName: // The gate's message says which.
+			return "Waiting for more evidence"
+		case countersName:
 			return "Waiting for " + awaited(g.Name)
 		}
 		return "Waiting for the soak time to end"

@@ -47,6 +47,17 @@ func TestSoakForCounters(t *testing.T) {
 	}
 }
 
+func TestSummaryOfWaitForCondition(t *testing.T) {
+	now := time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
+	s := Step{
+		Terms: Terms{Require: v1alpha1.RequirePass}, Since: now, Now: now,
+		Verdict: &Verdict{Step: v1alpha1.VerdictPass, Wait: evidence.Wait{Until: now.Add(time.Minute), For: "a good value of web/lag"}},
+	}
+	if got, want := s.Evaluate().Gates[0].Summary(), "Waiting for more evidence"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 func TestCountersMustLastTheSoak(t *testing.T) {
 	now := time.Date(2026, time.March, 2, 9, 0, 0, 0, time.UTC)
 	compared := &Verdict{Step: v1alpha1.VerdictPass, NoControl: true, Counters: &v1alpha1.CanaryCounters{}}

@@ -29,7 +29,7 @@ func (c *checker) route(ctx context.Context) (v1alpha1.CheckResult, string) {
 		return unknown, err.Error()
 	case o.RouteProblems() != "":
 		return fail, o.RouteProblems()
-	case !o.Route.Accepted:
+	case o.Route != nil && !o.Route.Accepted:
 		return fail, o.Route.Message
 	case o.IsPartial:
 		return unknown, strings.Join(o.Warnings, "; ")
