@@ -3,7 +3,6 @@ package evaluate
 import (
 	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
@@ -161,11 +160,10 @@ func (c *combination) addCounters(name string, isRequired bool, o outcome) {
 		return
 	}
 	c.countersMessage = cmp.Or(c.countersMessage, name+": "+o.message)
-	isAlone := !slices.ContainsFunc(c.request.Templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, metrics.NeedsPass) })
-	if isAlone && o.reason == ReasonNotSeenYet {
+	if !c.needsPass && o.reason == ReasonNotSeenYet {
 		o.reason = evidence.ReasonMeasuring
 	}
-	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || errors.Is(o.err, feed.ErrNoRoom) || isAlone && o.counters == nil && o.reason != ReasonNoControl {
+	if o.isDoubtful || o.reason == evidence.ReasonMeasuring || errors.Is(o.err, feed.ErrNoRoom) || !c.needsPass && o.counters == nil && o.reason != ReasonNoControl {
 		c.require(name, o)
 		return
 	}
