@@ -286,6 +286,15 @@ func TestLimitsKeepTheTime(t *testing.T) {
 			argo("canary: {steps: [{setWeight: 5}, {analysis: {templates: [{templateName: t}]}}]}"),
 			`metrics: [{name: own, provider: {prometheus: {query: up}}, failureCondition: result > 5}]`, []string{"steps:[{weight:5,gates:{hold:35s,"},
 		},
+		"TolerantLimitInStep": {
+			argo("canary: {steps: [{setWeight: 5}, {analysis: {templates: [{templateName: t}]}}]}"),
+			strings.Replace(limit, "count: 4", "count: 4, failureLimit: 3", 1), []string{"steps:[{weight:5,gates:{hold:3m,", "failAfter:4"},
+		},
+		"TolerantLimitWithHeader": {
+			old:  strings.Replace(nginx("{headers: {x-beta: {exact: staff}}}"), "threshold: 2", "threshold: 10", 1),
+			want: []string{"gates:{hold:3m," + noFailure, "failAfter:10"},
+		},
+		"TolerantLimitInPreview": {old: canary("gatewayapi:v1", "iterations: 1, "+latency), want: []string{"steps:[{weight:0,replicas:100%,gates:{hold:2m5s}},"}},
 		"FlaggerPreview": {old: canary("gatewayapi:v1", "interval: 15s, iterations: 4, "+latency), want: []string{
 			"steps:[{weight:0,replicas:100%,gates:{hold:1m}},{weight:100,gates:{hold:1m}}]", "at weight 0, the limits may lack requests",
 		}},

@@ -61,11 +61,13 @@ func (c *Conversion) hold(exposure v1alpha1.Step, d time.Duration) *v1alpha1.Gat
 
 // measure stays at an exposure for d, and until the analysis has passed. At weight 0, that may never happen.
 func (c *Conversion) measure(exposure v1alpha1.Step, d time.Duration) {
+	const queryTime = 5 * time.Second
 	gates := c.hold(exposure, d)
 	for _, m := range c.Limits { // Each limit has time to fail at this exposure.
-		if q := m.Condition; q != nil {
-			const queryTime = 5 * time.Second
+		if q := m.Condition; q != nil && isWithoutTraffic(exposure) {
 			gates.Hold = duration(max(gates.Hold.Or(0), time.Duration(q.FailAfter)*q.Interval.Or(0)+queryTime))
+		} else if q != nil { // A step with an analysis gate waits by itself after a bad value.
+			gates.Hold = duration(max(gates.Hold.Or(0), q.Interval.Or(0)+queryTime))
 		}
 	}
 	if weightOf(exposure) > 0 {
