@@ -37,10 +37,10 @@ func (l *Load) ProbesText() string {
 	return fmt.Sprintf("the pods count %s, but Weir subtracts %.0f%% that may be probes and scrapes", steps.RateText(counted), 100*l.ProbeRate/counted)
 }
 
-// Load returns the median load of the last day, as the first required Ratio of t counts it. It returns nil if
-// there is no such metric, or if it has counted no users.
+// Load returns the median load of the last day, as the first Ratio of t that is not advisory counts it. It returns
+// nil if there is no such metric, or if it has counted no users.
 func (s *Source) Load(ctx context.Context, w *Workload, routing Routing, t metrics.Template, now time.Time) (*Load, error) {
-	i := slices.IndexFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Ratio != nil && metrics.NeedsPass(m) })
+	i := slices.IndexFunc(t.Spec.Metrics, func(m v1alpha1.Metric) bool { return m.Ratio != nil && metrics.NeedsData(m) })
 	if i < 0 {
 		return nil, nil
 	}

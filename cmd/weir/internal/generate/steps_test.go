@@ -13,7 +13,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
+	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
 	"github.com/weir-dev/weir/metrics/prometheus"
 	"github.com/weir-dev/weir/metrics/promql/promqltest"
@@ -73,6 +75,17 @@ func TestStepsWithFileAndPrometheus(t *testing.T) {
 		fake.Expect(t, strings.Join(m.Messages(), "\n"), want...)
 	}
 	expect("For 20 requests a second, the steps are", "a good release takes about")
+
+	source, err := c.Open(t.Context(), &v1alpha1.MetricSource{Spec: v1alpha1.MetricSourceSpec{Prometheus: &c.Flags}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer source.Close()
+	guardrail := v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Role: v1alpha1.RoleGuardrail, Ratio: &v1alpha1.RatioMetric{Total: "http_requests_total"}}}}
+	if load, err := source.Load(t.Context(), w, discovery.Routing{}, metrics.Template{Spec: guardrail}, time.Now()); load == nil || load.Rate != 20 {
+		t.Errorf("with only a guardrail, got the load %+v and %v, want 20 requests a second", load, err)
+	}
+
 	server.Close()
 	expect("Warning: cannot read the traffic", "The traffic is not known")
 }
