@@ -11,6 +11,7 @@ import (
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	fake "github.com/weir-dev/weir/cmd/weir/internal/discovery/discoverytest"
 	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/metrics/exporters"
 )
 
@@ -126,6 +127,29 @@ http_request_duration_seconds_count 5002
 		}
 		if want := without.Steps[i].Lasts.Duration; s.End != plan.EndPassed || i > 0 && s.Lasts.Duration > want {
 			t.Errorf("step %d ends as %s after %s, and without the limits after %s", i+1, s.End, s.Lasts.Duration, want)
+		}
+	}
+}
+
+// TestConversionNamesWhatLintAdvises converts queries that init cannot mend, because they never selected the canary.
+func TestConversionNamesWhatLintAdvises(t *testing.T) {
+	const canary = `{apiVersion: flagger.app/v1beta1, kind: Canary, metadata: {name: web, namespace: shop}, status: {phase: Succeeded}, spec: {provider: kubernetes,
+  targetRef: {kind: Deployment, name: web}, service: {name: front}, analysis: {metrics: [{name: own, threshold: 5, query: 'QUERY'}]}}}`
+	primary := strings.ReplaceAll(fake.Deployment, "web", "web-primary")
+	for query, want := range map[string]string{
+		`sum(rate(failures_total{namespace="shop"}[1m]))`:                   "the query counts both versions",
+		`sum(rate(nginx_ingress_controller_requests{ingress="front"}[1m]))`: "the query does not select the canary",
+	} {
+		c := fake.New(t, []string{strings.Replace(canary, "QUERY", query, 1), fake.Deployment, primary, fake.Service, fake.Source("")}, fake.Up)
+		old, _ := FindOld(t.Context(), c, client.ObjectKey{Namespace: "shop", Name: "web"})
+		m, err := ForOld(t.Context(), c, old, nil, time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		messages := strings.Join(m.Messages(), " ")
+		fake.Expect(t, messages, "Warning: metric own: "+want)
+		for _, advice := range evaluate.Suspect(m.Template.Spec, nil) {
+			fake.Expect(t, messages, advice.Detail)
 		}
 	}
 }
