@@ -57,6 +57,7 @@ const (
 	wholeKey
 	allPodsKey
 	findingsKey
+	mixKey
 )
 
 // runChecks returns the outcome of e.comparison.

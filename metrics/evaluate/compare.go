@@ -114,9 +114,9 @@ func (e *evaluation) total() (outcome, error) {
 		case ok && e.request.Extent == feed.ErrorsOnly && !e.mayBeWorse(canary, stable):
 			return outcome{}, feed.ErrNoRoom // It cannot pass, so the past, which is the largest read, would change nothing.
 		case ok:
-			weighted, note := e.allowForMix(canary, stable)
-			o, err := e.compareUsers(canary, weighted)
-			o.figures = o.figures.noting(note)
+			weighted, _ := feed.Derive(e.evidence, mixKey, func() (weightedCounts, error) { return e.allowForMix(canary, stable), nil })
+			o, err := e.compareUsers(canary, weighted.Counted)
+			o.figures = o.figures.noting(weighted.note)
 			return o, err
 		case len(e.request.Stable(e.comparison.Measure).Names) == 0:
 			return e.noControl("there is no stable version to compare with"), nil

@@ -15,10 +15,15 @@ import (
 // mixNote marks values for which the stable version's were weighted.
 const mixNote = "stable as if it had the same endpoints"
 
+// weightedCounts holds the stable version's counts. note is empty if they are unchanged.
+type weightedCounts struct {
+	tally.Counted
+	note string
+}
+
 // allowForMix returns the stable version's counts as if it had the canary's mix of slices, if that is costlier. Clients
-// that bypass a route or stay on their pods give the versions different mixes, and endpoints differ in speed and
-// errors. note is empty if the counts are unchanged.
-func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted, note string) {
+// that bypass a route or stay on their pods give the versions different mixes, and endpoints differ in speed and errors.
+func (e *evaluation) allowForMix(canary, stable tally.Counted) weightedCounts {
 	// More than maxFactor would look like an outage.
 	const maxFactor, minFactor = 3, 1.02
 	age := e.request.Now.Sub(e.request.Start)
@@ -36,11 +41,12 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 	// Nothing is known about the slices that only the canary has.
 	const minKnown = 0.9
 	if len(totals) < 2 || known.canary.Total < judge.MinTotal {
-		return stable, ""
+		return weightedCounts{Counted: stable}
 	}
 	if _, events := canary.Warm[0].Since(e.request.Start.Add(time.Duration(from) * time.Minute)); known.canary.Total < minKnown*events || !mixDiffers(totals, known) {
-		return stable, ""
+		return weightedCounts{Counted: stable}
 	}
+	note := ""
 	stable.Windows, stable.Warm = slices.Clone(stable.Windows), slices.Clone(stable.Warm)
 	for threshold := range stable.Windows {
 		// expected holds, for each minute, the bad events that each version's mix gives at the stable version's shares.
@@ -68,7 +74,7 @@ func (e *evaluation) allowForMix(canary, stable tally.Counted) (_ tally.Counted,
 			}
 		}
 	}
-	return stable, note
+	return weightedCounts{stable, note}
 }
 
 // mixDiffers reports whether the versions' events are divided differently among the slices, beyond chance. all is

@@ -239,7 +239,10 @@ func (p Past) dropOutages(window time.Duration) {
 	// A mild excess in several windows may be the ordinary clusters of a quiet service.
 	const minOutageShare = 0.04
 	var outages []int
-	all := p.Sum()
+	all := p[0]
+	if len(p) > 1 {
+		all = p.Sum()
+	}
 	for threshold := range all[0] {
 		shares := sortedShares(slices.Collect(slices.Chunk(all, blockWindows)), threshold)
 		if len(shares) < 4 { // Too few for a quartile.

@@ -36,7 +36,7 @@ type bucketSeries struct {
 // cumulative is one sample of a bucketSeries.
 type cumulative struct{ upper, count float64 }
 
-// gather groups bucket series into histograms by all labels except le.
+// gather groups bucket series into histograms by all labels except le. It takes over their labels.
 func gather(buckets []metrics.Series, name string) []metrics.Histogram {
 	var list []metrics.Histogram
 	var groups [][]bucketSeries
@@ -50,7 +50,10 @@ func gather(buckets []metrics.Series, name string) []metrics.Histogram {
 		bucket.Labels[model.MetricNameLabel] = name
 		key := signature(bucket.Labels)
 		i, ok := index[key]
-		if !ok {
+		if ok {
+			clear(bucket.Labels)
+			labelMaps.Put(bucket.Labels)
+		} else {
 			i = len(list)
 			index[key] = i
 			list, groups = append(list, metrics.Histogram{Labels: bucket.Labels}), append(groups, nil)

@@ -29,6 +29,9 @@ type matrixKey struct{}
 // bodies holds the buffers that responses are read into.
 var bodies = sync.Pool{New: func() any { return new(bytes.Buffer) }}
 
+// labelMaps holds empty maps. Most series are buckets, whose labels are needed only once for each histogram.
+var labelMaps sync.Pool
+
 // maxPooled is the size of the largest buffer in bodies.
 const maxPooled = 1 << 20
 
@@ -108,7 +111,10 @@ type seriesDecoder struct {
 }
 
 func (d *seriesDecoder) decode(in *jsoniter.Iterator) (s metrics.Series, ok bool) {
-	s.Labels, d.samples = make(map[string]string, d.labels), d.samples[:0]
+	d.samples = d.samples[:0]
+	if s.Labels, ok = labelMaps.Get().(map[string]string); !ok {
+		s.Labels = make(map[string]string, d.labels)
+	}
 	ok = in.ReadObjectCB(func(in *jsoniter.Iterator, field string) bool {
 		if field == "metric" {
 			return in.ReadMapCB(func(in *jsoniter.Iterator, name string) bool {

@@ -144,8 +144,9 @@ func (h *History) unshareMetric() {
 func (h *History) windows(logs eventLogs) (windows []judge.Windows) {
 	all := logs.seal(forever)
 	total := all[podKey{counted: totalKey}].unpack()
+	bad := make(events, 0, len(total))
 	for threshold := range h.bad {
-		windows = append(windows, windowsOf(h.start, all[podKey{counted: badKeyOf(threshold)}].unpack(), total))
+		windows = append(windows, windowsOf(h.start, all[podKey{counted: badKeyOf(threshold)}].addTo(bad), total))
 	}
 	return windows
 }

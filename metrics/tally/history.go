@@ -3,7 +3,6 @@ package tally
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/weir-dev/weir/metrics"
@@ -315,7 +314,8 @@ func (h *History) freshness() Freshness {
 // The kinds of events in a podKey.
 const badKey, totalKey = "bad:", "total:"
 
-func badKeyOf(threshold int) string { return badKey + strconv.Itoa(threshold) }
+// badKeyOf returns the kind of the bad events at a threshold. A string of one byte needs no allocation.
+func badKeyOf(threshold int) string { return string([]byte{byte(threshold)}) }
 
 // separator never occurs in UTF-8.
 const separator = "\xff"

@@ -108,7 +108,8 @@ func groupWithout(label string, series []metrics.Series, except probes.Filter) (
 			s.Labels = maps.Clone(s.Labels)
 			s.Labels[label] = "all"
 		}
-		k := key{s.Owner, seriesKey(s.Labels, true, false)}
+		exact, _ := seriesKeys(s.Labels, true)
+		k := key{s.Owner, exact}
 		if _, ok := index[k]; !ok {
 			index[k], groups = len(groups), append(groups, nil)
 		}

@@ -34,8 +34,9 @@ func (p packedEvents) all(yield func(event) bool) {
 	}
 }
 
-func (p packedEvents) unpack() events {
-	e := make(events, 0, len(p))
+func (p packedEvents) unpack() events { return p.addTo(make(events, 0, len(p))) }
+
+func (p packedEvents) addTo(e events) events {
 	for one := range p.all {
 		e = e.plus(one)
 	}

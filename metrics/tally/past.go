@@ -147,7 +147,7 @@ type packedRows struct {
 func (p *Past) Compact() {
 	for _, rows := range p.Rows {
 		column := func(count func(row []judge.Counts) float64) packedEvents {
-			var l eventLog
+			l := eventLog{pending: make(events, 0, len(rows))}
 			for k, row := range rows {
 				l.pending = append(l.pending, event{int32(k), count(row)})
 			}
@@ -166,10 +166,10 @@ func (p *Past) Compact() {
 func (p *Past) rows() judge.Past {
 	all := slices.Clone(p.Rows)
 	for _, pod := range p.packed {
-		total, rows := pod.total.unpack(), make([][]judge.Counts, len(p.Sum))
-		for _, bad := range pod.bad {
-			for k, e := range bad.unpack() {
-				rows[k] = append(rows[k], judge.Counts{Bad: e.count, Total: total[k].count})
+		total, rows := pod.total.unpack(), Spread(nil, len(pod.bad), 0, int64(len(p.Sum)))
+		for threshold, bad := range pod.bad {
+			for e := range bad.all {
+				rows[e.window][threshold] = judge.Counts{Bad: e.count, Total: total[e.window].count}
 			}
 		}
 		all = append(all, rows)

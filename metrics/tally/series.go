@@ -61,17 +61,21 @@ func (t *target) gaps() (gaps []time.Duration) {
 // seriesSeed makes the keys of series unpredictable, because outsiders choose label values.
 var seriesSeed = maphash.MakeSeed()
 
-// seriesKey returns the key of a series, or with folds that of all its spellings in upper and lower case. One series
+// seriesKeys returns the key of a series, and that of all its spellings in upper and lower case. One series
 // can count toward both bad and total events.
-func seriesKey(labels map[string]string, isTotal, folds bool) uint64 {
-	key := maphash.Comparable(seriesSeed, [2]bool{isTotal, folds})
+func seriesKeys(labels map[string]string, isTotal bool) (exact, folded uint64) {
+	exact = maphash.Comparable(seriesSeed, isTotal)
+	folded = ^exact
 	for name, value := range labels {
-		if folds {
-			name, value = strings.ToLower(name), strings.ToLower(value)
+		label := [2]string{name, value}
+		hash := maphash.Comparable(seriesSeed, label)
+		exact += hash
+		if lower := [2]string{strings.ToLower(name), strings.ToLower(value)}; lower != label {
+			hash = maphash.Comparable(seriesSeed, lower)
 		}
-		key += maphash.Comparable(seriesSeed, [2]string{name, value})
+		folded += hash
 	}
-	return key
+	return exact, folded
 }
 
 // An answer holds the series of total or of bad events that one read has returned.
@@ -85,11 +89,9 @@ type answer struct {
 // find returns the key of the nth series in h.series, and its exact key. A store that ignores case may spell a series
 // differently in each answer, so labels that differ only in case are two series only if one answer has both.
 func (h *History) find(a *answer, n int) (key, spelling uint64) {
-	labels := h.aliases.resolve(a.series[n].Labels)
-	if spelling = seriesKey(labels, a.isTotal, false); h.series[spelling] != nil {
+	if spelling, key = seriesKeys(h.aliases.resolve(a.series[n].Labels), a.isTotal); h.series[spelling] != nil {
 		return spelling, spelling
 	}
-	key = seriesKey(labels, a.isTotal, true)
 	t := h.series[key]
 	if t == nil || t.spelling == spelling {
 		return key, spelling
@@ -97,7 +99,8 @@ func (h *History) find(a *answer, n int) (key, spelling uint64) {
 	if a.spellings == nil {
 		a.spellings = make(map[uint64]bool, len(a.series))
 		for _, s := range a.series {
-			a.spellings[seriesKey(h.aliases.resolve(s.Labels), a.isTotal, false)] = true
+			exact, _ := seriesKeys(h.aliases.resolve(s.Labels), a.isTotal)
+			a.spellings[exact] = true
 		}
 	}
 	if a.spellings[t.spelling] {

@@ -48,7 +48,7 @@ func (s *Share) add(series []metrics.Series, canary []string) {
 	}
 	for _, one := range series {
 		isCanary := slices.Contains(canary, one.Owner)
-		key := seriesKey(one.Labels, isCanary, false)
+		key, _ := seriesKeys(one.Labels, isCanary)
 		counter := s.series[key]
 		increases := counter.Increases(Samples(one), s.targets[ScrapedFrom(one)], judge.Zero)
 		s.series[key] = counter

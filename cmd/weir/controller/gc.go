@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// gcHeadroom is how much a small heap may grow between two garbage collections.
-	gcHeadroom = 64 << 20
+	// gcGoal is the size to which a small heap may grow between two garbage collections.
+	gcGoal = 176 << 20
 	// minGCPercent and maxGCPercent bound that growth relative to the live heap.
 	minGCPercent, maxGCPercent = 33, 100
 )
@@ -41,6 +41,6 @@ func tuneGC(ctx context.Context) {
 
 // gcPercent returns the value of GOGC for a live heap and a memory limit, both in bytes.
 func gcPercent(live, limit uint64) int {
-	headroom := min(gcHeadroom, limit/7) // That is what softLimit has left out.
-	return int(min(max(100*headroom/max(live, 1), minGCPercent), maxGCPercent))
+	goal := min(gcGoal, limit/2)
+	return min(max(int(100*goal/max(live, 1))-100, minGCPercent), maxGCPercent)
 }
