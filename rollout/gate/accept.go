@@ -45,7 +45,7 @@ func IsRingFinding(g v1alpha1.GateStatus) bool {
 // Acceptance returns the oldest Approval that accepts the hold among gates, or nil.
 func (a *Approvals) Acceptance(gates []v1alpha1.GateStatus) *v1alpha1.Approval {
 	name := FindingGate(gates)
-	return a.oldest(v1alpha1.ActionApprove, func(item *v1alpha1.Approval) bool { return name != "" && item.Spec.Gate == name && mayAccept(item) })
+	return oldest(a.release, v1alpha1.ActionApprove, func(item *v1alpha1.Approval) bool { return name != "" && item.Spec.Gate == name && mayAccept(item) })
 }
 
 // mayAccept reports whether item is an approval by a person. One that has an answer was given before the hold.

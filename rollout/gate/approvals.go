@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -82,7 +83,7 @@ const maxApprovers = 16
 
 // Command returns the oldest Approval that requests an action on this release, or nil.
 func (a *Approvals) Command(action v1alpha1.ApprovalAction) *v1alpha1.Approval {
-	return a.oldest(action, func(*v1alpha1.Approval) bool { return true })
+	return oldest(a.release, action, func(*v1alpha1.Approval) bool { return true })
 }
 
 // LatestCommand is like Command, but returns the newest Approval.
@@ -97,15 +98,15 @@ func (a *Approvals) LatestCommand(action v1alpha1.ApprovalAction) (last *v1alpha
 
 // Rejection returns the oldest Reject of a gate in the given step or a later one, or nil.
 func (a *Approvals) Rejection(step int32) *v1alpha1.Approval {
-	return a.oldest(v1alpha1.ActionReject, func(item *v1alpha1.Approval) bool {
+	return oldest(a.release, v1alpha1.ActionReject, func(item *v1alpha1.Approval) bool {
 		gate, at := a.gateNamed(item.Spec.Gate)
 		return gate != nil && at >= step && mayAnswer(gate, item.Spec.Approver.Username)
 	})
 }
 
-func (a *Approvals) oldest(action v1alpha1.ApprovalAction, counts func(*v1alpha1.Approval) bool) *v1alpha1.Approval {
+func oldest(items []*v1alpha1.Approval, action v1alpha1.ApprovalAction, counts func(*v1alpha1.Approval) bool) *v1alpha1.Approval {
 	var first *v1alpha1.Approval
-	for _, item := range a.release {
+	for _, item := range items {
 		if item.Spec.Action == action && (first == nil || earlier(item, first)) && counts(item) {
 			first = item
 		}
@@ -115,10 +116,7 @@ func (a *Approvals) oldest(action v1alpha1.ApprovalAction, counts func(*v1alpha1
 
 // earlier orders Approvals by creation, then by name.
 func earlier(a, b *v1alpha1.Approval) bool {
-	if !a.CreationTimestamp.Equal(&b.CreationTimestamp) {
-		return a.CreationTimestamp.Before(&b.CreationTimestamp)
-	}
-	return a.Name < b.Name
+	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name)) < 0
 }
 
 // CommandOf returns the status entry for an Approval that was acted on.
@@ -153,13 +151,13 @@ func (a *Approvals) approversOf(g *v1alpha1.ApprovalGate, asked *v1alpha1.GateSt
 	if asked != nil {
 		approvers = slices.DeleteFunc(slices.Clone(asked.Approvers), func(user string) bool {
 			// The user may have approved a laxer gate of the same name before the class applied.
-			return !mayAnswer(g, user) || a.IsOfClass(g.Name) && a.excludes(g, user)
+			return !mayAnswer(g, user) || a.IsOfClass(g.Name) && a.isAuthor(g, user)
 		})
 	}
 	for _, item := range a.release {
-		if item.Spec.Action == v1alpha1.ActionApprove && item.Spec.Gate == g.Name &&
-			mayAnswer(g, item.Spec.Approver.Username) && !a.isAuthor(g, item) && !isLate(item, asked) && !slices.Contains(approvers, item.Spec.Approver.Username) {
-			approvers = append(approvers, item.Spec.Approver.Username)
+		if user := item.Spec.Approver.Username; item.Spec.Action == v1alpha1.ActionApprove && item.Spec.Gate == g.Name &&
+			mayAnswer(g, user) && !a.isAuthor(g, user) && !isLate(item, asked) && !slices.Contains(approvers, user) {
+			approvers = append(approvers, user)
 		}
 	}
 	approvers = slices.DeleteFunc(approvers, func(user string) bool { return a.refusesShared(g, user) })
@@ -172,13 +170,9 @@ func mayAnswer(g *v1alpha1.ApprovalGate, user string) bool {
 	return !ok || g.ChannelRef != nil && g.ChannelRef.Name == channel
 }
 
-// isAuthor reports whether a gate excludes an Approval because it is from the change's author. The user
+// isAuthor reports whether a gate excludes a user for being the change's author. The user
 // who wrote the template counts too, because that user could name anyone as the author.
-func (a *Approvals) isAuthor(g *v1alpha1.ApprovalGate, item *v1alpha1.Approval) bool {
-	return a.excludes(g, item.Spec.Approver.Username)
-}
-
-func (a *Approvals) excludes(g *v1alpha1.ApprovalGate, user string) bool {
+func (a *Approvals) isAuthor(g *v1alpha1.ApprovalGate, user string) bool {
 	r := a.subject.Release
 	return g.ChangeAuthor == v1alpha1.ChangeAuthorExcluded && (user == r.ChangeAuthor || user == r.ChangedBy || slices.Contains(a.subject.Authors, user))
 }
@@ -211,11 +205,12 @@ func (a *Approvals) HaveAll(gates []v1alpha1.ApprovalGate, onRecord []v1alpha1.G
 func (a *Approvals) Everyone() []string {
 	var approvers []string
 	for _, item := range a.release {
-		if item.Spec.Action != v1alpha1.ActionApprove || slices.Contains(approvers, item.Spec.Approver.Username) {
+		user := item.Spec.Approver.Username
+		if item.Spec.Action != v1alpha1.ActionApprove || slices.Contains(approvers, user) {
 			continue
 		}
-		if g, _ := a.gateNamed(item.Spec.Gate); g != nil && !a.isAuthor(g, item) && !a.refusesShared(g, item.Spec.Approver.Username) && len(approvers) < maxApprovers {
-			approvers = append(approvers, item.Spec.Approver.Username)
+		if g, _ := a.gateNamed(item.Spec.Gate); g != nil && !a.isAuthor(g, user) && !a.refusesShared(g, user) && len(approvers) < maxApprovers {
+			approvers = append(approvers, user)
 		}
 	}
 	return approvers
@@ -240,18 +235,14 @@ func (a *Approvals) Answers(release *v1alpha1.ReleaseStatus) []Answer {
 		}
 	}
 	for _, item := range a.all {
-		var has *metav1.Condition
-		for j := range item.Status.Conditions {
-			if item.Status.Conditions[j].Type == v1alpha1.ConditionAccepted {
-				has = &item.Status.Conditions[j]
-			}
-		}
-		if has != nil && has.Status == metav1.ConditionTrue {
+		at := slices.IndexFunc(item.Status.Conditions, func(c metav1.Condition) bool { return c.Type == v1alpha1.ConditionAccepted })
+		isAnswered := at >= 0
+		if isAnswered && item.Status.Conditions[at].Status == metav1.ConditionTrue {
 			continue
 		}
 		answer, known := a.answer(item, release)
 		// An answer changes only from false to true, which happens when the named gate is added.
-		if !known || has != nil && !answer.Counted {
+		if !known || isAnswered && !answer.Counted {
 			continue
 		}
 		answer.Name, answer.UID = item.Name, item.UID
@@ -318,7 +309,7 @@ func (a *Approvals) answerGate(item *v1alpha1.Approval, after *v1alpha1.ReleaseS
 		return Answer{}, false
 	case a.refusesShared(g, item.Spec.Approver.Username):
 		return no(v1alpha1.ReasonNotAsked, "a shared account does not count for a gate with minApprovals above 1 or changeAuthor Excluded: approve in your own name")
-	case a.isAuthor(g, item):
+	case a.isAuthor(g, item.Spec.Approver.Username):
 		return no(v1alpha1.ReasonChangeAuthor, "the author of the change may not approve it")
 	case isLate(item, recorded(after.Gates, v1alpha1.GateApproval, g.Name)):
 		return no(v1alpha1.ReasonExpired, "the gate timed out before it came")

@@ -37,13 +37,7 @@ type Freeze struct {
 // NextExpedite returns the oldest Approval that expedites the release of Subject.Next, or nil. For the
 // current release, use Command.
 func (a *Approvals) NextExpedite() *v1alpha1.Approval {
-	var first *v1alpha1.Approval
-	for _, item := range a.all {
-		if a.expeditesNext(item) && (first == nil || earlier(item, first)) {
-			first = item
-		}
-	}
-	return first
+	return oldest(a.all, v1alpha1.ActionExpedite, a.expeditesNext)
 }
 
 func (a *Approvals) expeditesNext(item *v1alpha1.Approval) bool {
