@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -117,25 +118,20 @@ type Standing struct {
 func (s *Step) Evaluate() Standing {
 	out := Standing{now: s.Now}
 	harm := s.Harm()
-	passed := harm == nil
 	if harm != nil {
 		out.Gates = append(out.Gates, *harm)
 	} else if g, ok := s.extendedSoak(&out); ok {
-		out.Gates, passed = append(out.Gates, g), false
+		out.Gates = append(out.Gates, g)
 	} else if s.Terms.Hold > 0 {
 		out.Gates = append(out.Gates, s.soak(&out))
-		passed = out.Gates[0].State == v1alpha1.GatePassed
 	}
 	if s.Terms.Require != "" && harm == nil {
-		g := s.analysis(&out)
-		out.Gates = append(out.Gates, g)
-		passed = passed && g.State == v1alpha1.GatePassed
+		out.Gates = append(out.Gates, s.analysis(&out))
 	}
 	for i := range s.Terms.Jobs {
-		g := s.job(&out, &s.Terms.Jobs[i], &s.Jobs[i])
-		out.Gates = append(out.Gates, g)
-		passed = passed && g.State == v1alpha1.GatePassed
+		out.Gates = append(out.Gates, s.job(&out, &s.Terms.Jobs[i], &s.Jobs[i]))
 	}
+	passed := !slices.ContainsFunc(out.Gates, func(g Gate) bool { return g.State != v1alpha1.GatePassed })
 	for i := range s.Terms.Approvals {
 		if a := &s.Terms.Approvals[i]; !s.Approvals.IsOfClass(a.Name) {
 			out.Gates = append(out.Gates, s.approval(&out, a, passed))
@@ -268,6 +264,5 @@ func promoteOrAbort(rollout string) string {
 
 // Second truncates t to the precision that the API server stores.
 func Second(t time.Time) *metav1.Time {
-	m := metav1.NewTime(t.Truncate(time.Second))
-	return &m
+	return new(metav1.NewTime(t.Truncate(time.Second)))
 }
