@@ -44,23 +44,13 @@ func Summarize(rollouts []*v1alpha1.Rollout, limit int32, _ time.Time) Summary {
 	}
 	s := Summary{Usage: c.usage()}
 	slices.SortFunc(c.entries, byAge)
-	var waiting []types.NamespacedName
+	var holders, waiters [revertSlot + 1][]types.NamespacedName
 	for _, e := range c.entries {
-		switch e.uses {
-		case revertSlot:
-			s.RevertHolders = append(s.RevertHolders, e.name)
-		case ordinarySlot:
-			s.Holders = append(s.Holders, e.name)
-		case noSlot:
-		}
-		switch e.waits {
-		case revertSlot:
-			s.RevertOrder = append(s.RevertOrder, e.name)
-		case ordinarySlot:
-			waiting = append(waiting, e.name)
-		case noSlot:
-		}
+		holders[e.uses] = append(holders[e.uses], e.name)
+		waiters[e.waits] = append(waiters[e.waits], e.name)
 	}
+	s.Holders, s.RevertHolders, s.RevertOrder = holders[ordinarySlot], holders[revertSlot], waiters[revertSlot]
+	waiting := waiters[ordinarySlot]
 	for i := range waiting {
 		if i%2 == 0 {
 			s.Order = append(s.Order, waiting[i/2])
