@@ -76,7 +76,7 @@ func (s *Subject) Explain(now time.Time) Explanation {
 	if s.IsBeforeRelease() {
 		e.Position = ""
 	} else if r.Status.Release.Stage != v1alpha1.StageIdle {
-		e.Change = change(&r.Status.Release)
+		e.Change = s.Change()
 	}
 	if r.Status.Release.Stage.UnderWay() {
 		e.Exposure, e.ByPods = r.Status.Exposure, ByPods(r)
@@ -105,21 +105,21 @@ func stateOf(kind string, conditions []metav1.Condition) (reason, message string
 	return ready.Reason, words.Line(ready.Message)
 }
 
-// change describes what a release changes and who changed it, if that was recorded.
-func change(release *v1alpha1.ReleaseStatus) string {
-	parts := []string{release.Change, release.OtherChanges}
-	if release.ChangeRef != "" {
-		parts = append(parts, "change "+release.ChangeRef)
+// Change describes what the latest release changes and who changed it, if that was recorded.
+func (s *Subject) Change() string {
+	parts := []string{s.Release.Change, s.Release.OtherChanges}
+	if s.Release.ChangeRef != "" {
+		parts = append(parts, "change "+s.Release.ChangeRef)
 	}
-	if by := author(release); by != "" {
+	if by := s.Author(); by != "" {
 		parts = append(parts, "by "+by)
 	}
 	return words.Plain(words.Join(", ", parts...))
 }
 
-// author returns the declared author of the change, or else the user who wrote the template.
-func author(release *v1alpha1.ReleaseStatus) string {
-	return words.Plain(cmp.Or(release.ChangeAuthor, release.ChangedBy))
+// Author returns the declared author of the change, or else the user who wrote the template, if that is known.
+func (s *Subject) Author() string {
+	return words.Plain(cmp.Or(s.Release.ChangeAuthor, s.Release.ChangedBy))
 }
 
 // Gates returns the gates of the current step, or nil if the release is not progressing.

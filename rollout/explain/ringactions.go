@@ -147,13 +147,12 @@ func isOperated(r *v1alpha1.CassandraRollout) bool {
 // their revisions, because 'kubectl rollout undo' defaults to the last one that was pushed, which may have failed.
 func undoDatacenter(r *v1alpha1.CassandraRollout, dc *v1alpha1.CassandraDatacenterStatus) Action {
 	var revisions []string
-	isKnown := true
 	for i := range dc.StatefulSets {
 		if set := &dc.StatefulSets[i]; set.Updated {
-			revisions, isKnown = append(revisions, set.PreviousRevision), isKnown && set.PreviousRevision != ""
+			revisions = append(revisions, set.PreviousRevision)
 		}
 	}
-	if !isKnown || len(revisions) == 0 {
+	if len(revisions) == 0 || slices.Contains(revisions, "") {
 		return Action{Note: "Then, to take " + dc.Name + " back, apply its previous templates again."}
 	}
 	// The last --context counts, so that of a remote cluster follows the user's flags.

@@ -115,12 +115,6 @@ func SubjectOf(o runtime.Object) *Subject {
 	return nil
 }
 
-// Change describes what the latest release changes and who changed it.
-func (s *Subject) Change() string { return change(s.Release) }
-
-// Author returns who made the change, if that is known.
-func (s *Subject) Author() string { return author(s.Release) }
-
 // Approval returns the spec of an approval gate, or nil for a safety gate that Weir added.
 func (s *Subject) Approval(gate string) *v1alpha1.ApprovalGate {
 	if i := slices.IndexFunc(s.Approvals, func(a *v1alpha1.ApprovalGate) bool { return a.Name == gate }); i >= 0 {
