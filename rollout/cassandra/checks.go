@@ -25,12 +25,9 @@ const (
 // checksDue reports whether the checks should run, and updates k.checking. They run on creation, at each
 // release, hourly and on request.
 func (r *Reconciler) checksDue(owner *v1alpha1.CassandraRollout, k *ringState) bool {
-	last := owner.Status.CheckedAt
-	due := last == nil || r.nextCheck(owner, k) <= round.MinWake
-	if last != nil && !due {
-		start := owner.Status.Release.StartTime
-		due = owner.Annotations[v1alpha1.CheckAnnotation] != owner.Status.CheckRequest || start != nil && start.After(last.Time)
-	}
+	last, start := owner.Status.CheckedAt, owner.Status.Release.StartTime
+	isRequested := owner.Annotations[v1alpha1.CheckAnnotation] != owner.Status.CheckRequest
+	due := last == nil || r.nextCheck(owner, k) <= round.MinWake || isRequested || last.Before(start)
 	switch {
 	case !due:
 		k.checking = time.Time{}

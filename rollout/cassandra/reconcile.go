@@ -194,12 +194,10 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return round.MinWake, nil // The next reconcile computes the real delay.
 	case slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectSetRevision }):
 		return min(r.Poll, recheckRevision), nil
-	case underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
+	case isStillHeld || underWay(o.owner) || !k.checking.IsZero() || o.input.Fresh && d.Waiting.Reason != decide.WaitNothing:
 		return r.until(d.WakeAt, r.Poll), nil
 	case slices.ContainsFunc(o.input.Sets, func(s decide.Set) bool { return !s.Observed }):
 		// A new template shows only in the status of its StatefulSet, which is not watched.
-		return r.until(d.WakeAt, r.Poll), nil
-	case isStillHeld:
 		return r.until(d.WakeAt, r.Poll), nil
 	case len(sets.RemoteClusters(&owner.Spec)) > 0: // Remote clusters are not watched.
 		return r.until(d.WakeAt, min(r.nextCheck(o.owner, k), 3*r.Poll)), nil

@@ -82,8 +82,7 @@ func refused(err error) error {
 	if strings.Contains(err.Error(), "Unable to perform auth") {
 		return err
 	}
-	var answer gocql.RequestError
-	if errors.As(err, &answer) && (answer.Code() == gocql.ErrCodeUnauthorized || answer.Code() == gocql.ErrCodeCredentials) {
+	if answer, ok := errors.AsType[gocql.RequestError](err); ok && (answer.Code() == gocql.ErrCodeUnauthorized || answer.Code() == gocql.ErrCodeCredentials) {
 		return &refusedError{reason: answer.Message()}
 	}
 	// The driver returns connection errors only as text.

@@ -60,12 +60,7 @@ type Obstacle struct {
 }
 
 // Text returns the message followed by the remedy.
-func (o *Obstacle) Text() string {
-	if o.Remedy == "" {
-		return o.Message
-	}
-	return o.Message + " " + o.Remedy
-}
+func (o *Obstacle) Text() string { return words.Join(" ", o.Message, o.Remedy) }
 
 // Status returns o as the API has it.
 func (o *Obstacle) Status() v1alpha1.RingObstacle {
