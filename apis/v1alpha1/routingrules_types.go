@@ -149,10 +149,7 @@ func (e *Extras) ID() string {
 	if e == nil || len(e.Matches) == 0 && e.Mirror == nil && e.Fault == nil {
 		return ""
 	}
-	text, err := json.Marshal(e)
-	if err != nil {
-		return "" // Marshaling strings and numbers cannot fail.
-	}
+	text, _ := json.Marshal(e) // Marshaling strings and numbers cannot fail.
 	h := fnv.New64a()
 	_, _ = h.Write(text)
 	return strconv.FormatUint(h.Sum64(), 36)
