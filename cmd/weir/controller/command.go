@@ -16,6 +16,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/egress"
+	"github.com/weir-dev/weir/metrics/safe"
 	"github.com/weir-dev/weir/rollout/cassandra"
 )
 
@@ -126,7 +127,7 @@ func Command() *cobra.Command {
 			}
 			cmd.SilenceUsage = true
 			debug.SetMemoryLimit(softLimit(debug.SetMemoryLimit(-1)))
-			tuneGC(cmd.Context())
+			safe.Go(func() { tuneGC(cmd.Context()) })
 			return Run(cmd.Context(), options)
 		},
 	}

@@ -13,7 +13,7 @@ func TestGCPercent(t *testing.T) {
 		"BeforeFirstCollection": {0, math.MaxInt64, 100},
 		"SmallHeap":             {32 << 20, 512 << 20, 100},
 		"SmallLimit":            {32 << 20, 96 << 20, 50},
-		"LimitOfChart":          {110 << 20, 448 << 20, 60},
+		"LimitOfChart":          {130 << 20, 448 << 20, 60},
 		"LargeHeap":             {200 << 20, math.MaxInt64, 33},
 	} {
 		if got := gcPercent(tc.live, tc.limit); got != tc.want {
