@@ -20,6 +20,8 @@ import (
 type comparison struct {
 	measure
 	tolerated judge.Margin
+	// configured is tolerated.Relative before it is widened for the variation of pods.
+	configured float64
 	// maxRatio is the fixed limit of a Ratio, and limit its original form. limit is empty if there is none.
 	maxRatio float64
 	limit    string

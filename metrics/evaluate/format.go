@@ -153,8 +153,10 @@ func (c comparison) worseText(threshold int, seen sides, least float64, culprit 
 	} else if math.Floor(least*100)/100 <= c.tolerated.Relative {
 		text = fmt.Sprintf("%s. That is too many after allowing for chance; %s times as many is tolerated", c.seenText(threshold, seen), format.Number(c.tolerated.Relative))
 	}
-	if culprit != "" {
+	if culprit != "" { // The message has no room for both remarks.
 		text += ". Nearly all are from " + culprit
+	} else if seen.stable.Bad > 0 && c.tolerated.Relative > c.configured {
+		text += ", not " + format.Number(c.configured) + ", because this service's pods vary"
 	}
 	return text
 }

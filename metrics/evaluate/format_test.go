@@ -30,13 +30,14 @@ func TestWorseText(t *testing.T) {
 		want       string
 	}{
 		"Ratio":   {reason: "a ratio is shown as a share", seen: seen, least: 54.7, want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 54 times as many after allowing for chance; 1.25 times is tolerated"},
+		"Widened": {reason: "the factor differs from the documented one", comparison: comparison{tolerated: judge.Margin{Relative: 1.7}}, seen: seen, least: 40, want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 40 times as many after allowing for chance; 1.7 times is tolerated, not 1.25, because this service's pods vary"},
 		"Culprit": {reason: "one pod alone may be broken", seen: seen, least: 1.289, culprit: "web-2", want: "5.0% bad (93 of 1862), stable 0.052% (9 of 17400). That is at least 1.28 times as many after allowing for chance; 1.25 times is tolerated. Nearly all are from web-2"},
 		"Latency": {reason: "a duration has a unit", comparison: comparison{measure: measure{tally.Measure{Total: []promql.Selector{histogram}, Bounds: []float64{100, 250}}}}, seen: seen, least: 999, want: "5.0% slower than 250ms (93 of 1862), stable 0.052% (9 of 17400). That is at least 100 times as many after allowing for chance; 1.25 times is tolerated"},
 		"Count":   {reason: "a count is shown relative to pod run time", comparison: comparison{measure: measure{tally.Measure{PerTime: true}}}, seen: ran, least: 2.5, want: "6 in 25m of pods, stable 1 in 9h of pods. That is at least 2.5 times as many after allowing for chance; 1.25 times is tolerated"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			tc.comparison.tolerated = judge.Margin{Relative: 1.25}
+			tc.comparison.configured, tc.comparison.tolerated.Relative = 1.25, max(1.25, tc.comparison.tolerated.Relative)
 			got := tc.comparison.worseText(len(tc.comparison.Bounds)-1, tc.seen, tc.least, tc.culprit)
 			if diff := cmp.Diff(tc.want, got); diff != "" {
 				t.Errorf("%s: -want, +got:\n%s", tc.reason, diff)

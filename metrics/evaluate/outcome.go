@@ -14,7 +14,7 @@ import (
 // comparisonOutcome converts the result of an experiment to an outcome.
 func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stable tally.Counted) (outcome, error) {
 	worst := i.Worst()
-	c.tolerated = i.baseline.Margin(worst)
+	c.configured, c.tolerated = c.tolerated.Relative, i.baseline.Margin(worst)
 	if bad, total := canary.Of(worst).Since(e.request.Start); bad > total && !c.PerTime {
 		return outcome{}, contradiction(bad, total)
 	}

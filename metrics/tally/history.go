@@ -314,7 +314,7 @@ func (h *History) freshness() Freshness {
 // The kinds of events in a podKey.
 const badKey, totalKey = "bad:", "total:"
 
-// badKeyOf returns the kind of the bad events at a threshold. A string of one byte needs no allocation.
+// badKeyOf returns the kind of the bad events at one of at most 256 thresholds. One byte needs no allocation.
 func badKeyOf(threshold int) string { return string([]byte{byte(threshold)}) }
 
 // separator never occurs in UTF-8.

@@ -196,7 +196,7 @@ func (v *View) addNextStep() {
 		}
 		v.add(Action{Purpose: "To find out why metrics are missing", Command: v.command("check"), Note: "The step continues when they are back."})
 	case v.Wait.Reason == v1alpha1.WaitShare:
-		v.add(Action{Purpose: "To check the route and the metrics", Command: v.command("check"), Note: "All callers must use the route."})
+		v.add(Action{Purpose: "To check the route and the metrics", Command: v.command("check"), Note: "Callers that bypass the route can be the cause."})
 	case v.Wait.Reason == v1alpha1.WaitStuck:
 		v.addNote("Push a fix. Unless the pods start, the release fails by itself.")
 	case v.Wait.Reason == v1alpha1.WaitTimedOut: // Only a decision helps.
@@ -236,7 +236,7 @@ func (v *View) outlookIfWorse() string {
 	switch r := v.rollout; {
 	case r != nil && r.Spec.Analysis.Reports():
 		return "The analysis only reports, so the release goes on unless you roll it back."
-	case v.Release.SecondPodAt != nil && v.Analysis.Verdict == v1alpha1.VerdictFail:
+	case v.triesSecondPod():
 		return "The first canary pod is a little worse than stable, and its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back."
 	}
 	return "Weir keeps comparing the versions. If users are affected, do not wait for its verdict."

@@ -47,7 +47,7 @@ func (s *Subject) findings() Findings {
 	f := Findings{Verdict: verdictBadge(a.Verdict), Slices: s.worstSlices(), IsEarlier: s.IsAnalysisFromEarlierStep()}
 	stable, canary := image.Names(s.Release.Images)
 	f.Header = printable([]string{"Metric", cmp.Or(canary, "Canary"), cmp.Or(stable, "Stable"), "Result"})
-	if s.LooksWorse() && a.Verdict != v1alpha1.VerdictFail {
+	if s.LooksWorse() && a.Verdict != v1alpha1.VerdictFail || s.triesSecondPod() {
 		f.Verdict = looksWorse
 	}
 	if a.Verdict == v1alpha1.VerdictPass && f.IsEarlier {
@@ -93,7 +93,7 @@ func (s *Subject) metricOf(m *v1alpha1.MetricStatus) Metric {
 		row.Canary, row.Stable = withNote(row.Canary, words.Line(m.Canary)), withNote(row.Stable, words.Line(m.Stable))
 	case m.CanaryP95 != "":
 		if m.Verdict == v1alpha1.VerdictFail || m.Verdict != v1alpha1.VerdictPass && (s.LooksWorse() || s.looksHarmful()) { // The percentile may not show why.
-			row.Note = words.Join("; ", words.Join(", stable ", row.Canary, row.Stable), row.Note)
+			row.Note = words.Join("; ", words.Join(", stable ", strings.Replace(row.Canary, "% over", "% took over", 1), row.Stable), row.Note)
 		}
 		row.Canary, row.Stable = "p95 "+words.Line(m.CanaryP95), "p95 "+words.Line(m.StableP95)
 	}
@@ -145,7 +145,15 @@ func (s *Subject) metricBadge(m *v1alpha1.MetricStatus) Badge {
 			return needsDecision
 		}
 	}
+	if m.Verdict == v1alpha1.VerdictFail && s.triesSecondPod() {
+		return looksWorse
+	}
 	return verdictBadge(m.Verdict)
+}
+
+// triesSecondPod reports whether the analysis has failed the first canary pod, and a second one may still pass.
+func (s *Subject) triesSecondPod() bool {
+	return s.Release.Stage.GoesUp() && s.Release.SecondPodAt != nil && s.Analysis.Verdict == v1alpha1.VerdictFail
 }
 
 // IsAnalysisFromEarlierStep reports whether the recorded analysis belongs to an earlier step.

@@ -69,6 +69,7 @@ func TestSystemIsNamed(t *testing.T) {
 }
 
 func TestNotice(t *testing.T) {
+	const unjudged = "Users: Unknown: the new version may serve them, and Weir has too little data to judge it."
 	const why = "kubectl weir why pay -n shop"
 	check, abort := Command{"To list what has to be corrected (Weir releases no new version until then.)", "kubectl weir check pay -n shop"}, Command{"To roll it back", "kubectl weir abort pay -n shop --release 7"}
 	const release = "Release 7: web 1.4.2 to 1.5.0, change 3f2a91c, by carol."
@@ -125,7 +126,7 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{"No room.", "Raise it.", "Exceeded quota.", release + " It has 25% of the traffic."},
+				Details:  []string{"No room.", "Raise it.", "Exceeded quota.", unjudged, release + " It has 25% of the traffic."},
 				Commands: []Command{abort, {"To see more", why}},
 			},
 		},
@@ -139,7 +140,7 @@ func TestNotice(t *testing.T) {
 			event: v1alpha1.EventHeld,
 			want: Notice{
 				Headline: "shop/pay is held",
-				Details:  []string{"Held.", release + " It has had 25% of the traffic for 18m."},
+				Details:  []string{"Held.", unjudged, release + " It has had 25% of the traffic for 18m."},
 				Commands: []Command{{"To find out why metrics are missing (The step continues when they are back.)", check.Line}, abort, {"To skip the remaining steps (This skips the rest of step 3/5 and all later steps: approvals (sre-leads).)", "kubectl weir promote pay -n shop --release 7"}, {"To see more", why}},
 			},
 		},

@@ -179,6 +179,9 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 	}
 	lines := []string{v.releaseLine(event, v.now)}
 	fault := []string{words.Sentence(v.Headline), v.Detail}
+	if v.Impact != "" && event == v1alpha1.EventHeld { // No message follows when a rollback has ended.
+		fault = append(fault, "Users: "+v.Impact)
+	}
 	if len(v.Actions) > 0 && v.Actions[0].Command == "" {
 		fault = slices.Insert(fault, 1, v.Actions[0].Note)
 	}

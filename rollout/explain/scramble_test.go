@@ -47,6 +47,30 @@ func TestRealStatuses(t *testing.T) {
 	}
 }
 
+// TestImpact checks that no sample reassures its reader while pods or metrics are in doubt.
+func TestImpact(t *testing.T) {
+	seen := map[string]bool{}
+	for _, s := range statustest.Samples(t) {
+		v := explain.SubjectOf(s.Object()).View(s.Now)
+		answer, _, _ := strings.Cut(v.Impact, " ")
+		seen[answer] = true
+		hasShare := v.Release.Stage.UnderWay() && v.Weight != "" && v.Weight != "0%"
+		switch isCalm := answer == "No" || answer == "Not"; {
+		case answer == "" && v.HasRelease() && !v.IsLetGo,
+			isCalm && (v.Health != explain.Healthy || v.KeepsUpdatedPods),
+			answer == "Not" && hasShare,
+			answer == "No" && (v.LooksWorse() || v.Analysis.Verdict == ""):
+			t.Errorf("%s: got %q for %q", s, v.Impact, v.Message)
+		}
+		if v.SetControllerDown(); v.HasRelease() && !strings.HasPrefix(v.Impact, "Unknown") {
+			t.Errorf("%s: got %q without a controller", s, v.Impact)
+		}
+	}
+	if len(seen) != 6 {
+		t.Errorf("the samples have only the answers %v", seen)
+	}
+}
+
 // TestNothingToDo checks that each fault of a version, and each delay, takes those words out of every sample.
 func TestNothingToDo(t *testing.T) {
 	says := func(o explain.Object, now time.Time) bool {

@@ -139,5 +139,5 @@ func (v *View) addExpedite(purpose string) {
 	if v.ring != nil {
 		skips = ringExpediteSkips
 	}
-	v.addDecision(purpose, v1alpha1.ActionExpedite, "That needs the verb expedite on "+Resource(v.Kind)+", and skips no step. "+skips)
+	v.addDecision(purpose, v1alpha1.ActionExpedite, "That needs the RBAC verb expedite on "+Resource(v.Kind)+", and skips no step. "+skips)
 }

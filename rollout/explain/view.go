@@ -22,6 +22,8 @@ type View struct {
 	// Headline says what has happened or is awaited, and Detail adds the cause. With an older controller,
 	// Headline is the whole message of the Ready condition.
 	Headline, Detail string
+	// Impact says whether users are affected. It may be empty.
+	Impact string
 	// Age is when the state began, and Deadline is when the wait ends. Either may be zero.
 	Age, Deadline Time
 	// TimeLeft estimates the remaining steps, as in "at least 5m", if the release advances by itself. See [View.SetPlan].
@@ -51,7 +53,7 @@ type View struct {
 func (s *Subject) View(now time.Time) *View {
 	v := &View{Subject: s, Standing: s.Standing(now), Headline: s.Message, Warnings: s.warnings(), now: now}
 	v.Stable, v.Canary = s.versions()
-	v.Age, v.Deadline = v.age(), v.deadline()
+	v.Age, v.Deadline, v.Impact = v.age(), v.deadline(), v.impact()
 	if s.Wait.Summary != "" {
 		v.Headline, v.Detail = words.Line(s.Wait.Summary), words.Line(s.Wait.Detail)
 	}
@@ -119,7 +121,9 @@ func (v *View) SetControllerDown() {
 	if v.TimeLeft = ""; v.goesOn() {
 		v.NothingToDo, v.Actions[0] = false, Action{Note: "Start Weir's controller."}
 	}
-	v.NeedsPerson = v.Group != GroupStable
+	if v.NeedsPerson = v.Group != GroupStable; v.HasRelease() {
+		v.Impact = unknownImpact
+	}
 }
 
 // goesOn reports whether a release or a rollback is known to go on by itself.

@@ -38,7 +38,7 @@ func gateText(g explain.Gate, until string) string {
 // shareNotes says how the configured share differs from the desired one, and from the one in effect.
 func shareNotes(x v1alpha1.ExposureStatus, byPods bool) (notes []string) {
 	if x.Desired != x.Configured {
-		notes = append(notes, "the target is "+x.Desired)
+		notes = append(notes, "the release allows "+x.Desired)
 	}
 	switch {
 	case byPods, x.Accepted == x.Configured:

@@ -38,16 +38,16 @@ func situation(t *testing.T, name string, withDetails bool) string {
 func TestWhyFitsOneScreen(t *testing.T) {
 	figure := regexp.MustCompile(`[\d.]*[1-9][\d.]*(%|ms| of \d+)`)
 	for name, want := range map[string][]string{
-		"analyzing":      {"Analyzing Weir acts next", "latency p95", "Nothing to do", "kubectl logs -l pod-template-hash="},
-		"looks-worse":    {"Looks worse a person should look", "kubectl weir abort"},
-		"rolled-back":    {"Rolled back a person must act", `because of the metric "latency"`, "p95 409ms p95 319ms Fail", "stable v1 serves"},
-		"held":           {"Held a person must act", "redirected 0% Needs a decision", "kubectl weir approve shop finding-"},
-		"approval":       {"Needs approval a person must act", "Pass", "kubectl weir approve"},
-		"no-metrics":     {"Metrics are missing", "No data", "kubectl weir check"},
-		"stable-failing": {"Degraded a person must act", "The stable version fails", "The failing stable version then serves all users", "kubectl weir promote"},
-		"predecessor":    {"Waiting Weir acts next", "kubectl weir expedite"},
+		"analyzing":      {"Analyzing Weir acts next", "Users No sign", "latency p95", "Nothing to do", "kubectl logs -l pod-template-hash="},
+		"looks-worse":    {"Looks worse a person should look", "Users May be affected", "(0/1045) Looks worse", "kubectl weir abort"},
+		"rolled-back":    {"Rolled back a person must act", "Users Not affected", `because of the metric "latency"`, "p95 409ms p95 319ms Fail", "stable v1 serves"},
+		"held":           {"Held a person must act", "redirected 0% Needs a decision", "Users Not affected", "kubectl weir approve shop finding-"},
+		"approval":       {"Needs approval a person must act", "Users No sign", "Pass", "kubectl weir approve"},
+		"no-metrics":     {"Metrics are missing", "Users Unknown", "No data", "kubectl weir check"},
+		"stable-failing": {"Degraded a person must act", "Users Probably affected", "The stable version fails", "The failing stable version then serves all users", "kubectl weir promote"},
+		"predecessor":    {"Waiting Weir acts next", "Users Not affected", "kubectl weir expedite"},
 		"wrong-share":    {"does not match the weight", "79.87%", "kubectl weir check"},
-		"ring":           {"Held a person must act", "timeouts 6.4% 0.1% Fail", "still runs on 1 node", "kubectl weir abort wcr/"},
+		"ring":           {"Held a person must act", "timeouts 6.4% 0.1% Fail", "still runs on 1 node", "Users May be affected", "kubectl weir abort wcr/"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			text := situation(t, name, false)

@@ -61,7 +61,7 @@ func TestWatchFitsAnySize(t *testing.T) {
 		large []string
 	}{
 		"Rollout": {crowdedSnapshot(fixture.Noon), "kubectl weir approve web sre -n shop --release 2", []string{
-			"✕ web-b-bad CrashLoopBackOff 3 restarts", "199/200 ready", "Traffic █░", "canary 1% · the target is 5%", "not confirmed yet",
+			"✕ web-b-bad CrashLoopBackOff 3 restarts", "199/200 ready", "Traffic █░", "canary 1%", "the release allows 5%", "not confirmed yet",
 			"errors 0.1% (1/700) 0.2% (9/6300) Pass", "before this step", "more calls to db", "the weights are not confirmed",
 		}},
 		"Ring": {snapshotOf(ring), "kubectl weir approve wcr/shop next", []string{

@@ -96,6 +96,7 @@ func (v *view) status() {
 	if end := s.Ending(); end != nil && end.EndTime != nil && end.Result == v1alpha1.ResultPromoted && !s.HasWaitingVersion() {
 		v.prose("", terminal.Plain, fmt.Sprintf("Release %d was promoted %s.", end.Number, explain.Relative(end.EndTime.Time, v.now)))
 	}
+	v.paragraphs("Users", s.Impact)
 	v.statusEnd = len(v.lines)
 	if s.HasRelease() {
 		v.paragraphs("Change", s.Change())
