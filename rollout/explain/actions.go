@@ -237,7 +237,7 @@ func (v *View) outlookIfWorse() string {
 	case r != nil && r.Spec.Analysis.Reports():
 		return "The analysis only reports, so the release goes on unless you roll it back."
 	case v.triesSecondPod():
-		return "The first canary pod is a little worse than stable, and its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back."
+		return "The first canary pod is worse than stable, but its node may be the cause. If a second pod does well, the release goes on. Otherwise Weir rolls it back."
 	}
 	return "Weir keeps comparing the versions. If users are affected, do not wait for its verdict."
 }

@@ -13,6 +13,8 @@ const unknownImpact = "Unknown: Weir's controller does not report."
 // impact says whether users are affected. It is empty for a healthy service without a new version.
 func (v *View) impact() string {
 	switch a := v.Analysis; {
+	case v.Health != Healthy && v.Release.StableFailing != "" && v.Release.Stage.GoesUp():
+		return "Affected: the stable version fails their requests."
 	case v.Health != Healthy:
 		return "Probably affected: the service is not healthy."
 	case v.State == v1alpha1.ReasonKnownBad:

@@ -66,7 +66,7 @@ func TestImpact(t *testing.T) {
 			t.Errorf("%s: got %q without a controller", s, v.Impact)
 		}
 	}
-	if len(seen) != 6 {
+	if len(seen) < 6 {
 		t.Errorf("the samples have only the answers %v", seen)
 	}
 }

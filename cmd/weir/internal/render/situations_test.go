@@ -44,7 +44,7 @@ func TestWhyFitsOneScreen(t *testing.T) {
 		"held":           {"Held a person must act", "redirected 0% Needs a decision", "Users Not affected", "kubectl weir approve shop finding-"},
 		"approval":       {"Needs approval a person must act", "Users No sign", "Pass", "kubectl weir approve"},
 		"no-metrics":     {"Metrics are missing", "Users Unknown", "No data", "kubectl weir check"},
-		"stable-failing": {"Degraded a person must act", "Users Probably affected", "The stable version fails", "The failing stable version then serves all users", "kubectl weir promote"},
+		"stable-failing": {"Degraded a person must act", "Users Affected", "The stable version fails", "The failing stable version then serves all users", "kubectl weir promote"},
 		"predecessor":    {"Waiting Weir acts next", "Users Not affected", "kubectl weir expedite"},
 		"wrong-share":    {"does not match the weight", "79.87%", "kubectl weir check"},
 		"ring":           {"Held a person must act", "timeouts 6.4% 0.1% Fail", "still runs on 1 node", "Users May be affected", "kubectl weir abort wcr/"},
