@@ -84,12 +84,7 @@ func (d *decider) isOutdated(a *v1alpha1.Approval) bool {
 
 // safetyGate returns the status of a safety gate, or nil if no approval was requested.
 func (d *decider) safetyGate(name string) *v1alpha1.GateStatus {
-	for i := range d.st.Release.SafetyGates {
-		if g := &d.st.Release.SafetyGates[i]; g.Name == name {
-			return g
-		}
-	}
-	return nil
+	return firstOf(d.st.Release.SafetyGates, func(g *v1alpha1.GateStatus) bool { return g.Name == name })
 }
 
 // resetGate removes a safety gate from the status, so that it needs a new approval.

@@ -83,12 +83,7 @@ func (d *decider) resetRecoveryApproval() {
 
 // downEntry returns the entry for n in status.ill, or nil.
 func (d *decider) downEntry(n *node) *v1alpha1.DownNode {
-	for i := range d.st.Ill {
-		if one := &d.st.Ill[i]; one.Datacenter == n.set.Datacenter && one.Pod == n.name {
-			return one
-		}
-	}
-	return nil
+	return firstOf(d.st.Ill, func(one *v1alpha1.DownNode) bool { return one.Datacenter == n.set.Datacenter && one.Pod == n.name })
 }
 
 // ensureHealth reports whether status.ill lets the release continue. After an approval it restarts down
@@ -248,12 +243,11 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 // earlier time.
 func (d *decider) markDown(one v1alpha1.DownNode) {
 	st := d.edit()
-	for i := range st.Ill {
-		if before := &st.Ill[i]; before.Datacenter == one.Datacenter && before.Pod == one.Pod {
-			one.Since = before.Since
-			*before = one
-			return
-		}
+	before := firstOf(st.Ill, func(e *v1alpha1.DownNode) bool { return e.Datacenter == one.Datacenter && e.Pod == one.Pod })
+	if before != nil {
+		one.Since = before.Since
+		*before = one
+		return
 	}
 	st.Ill = append(st.Ill, one)
 }

@@ -53,11 +53,9 @@ func (d *decider) retryRequested() {
 
 // hold adds an effect that raises the partition of s to at least the allowed value and writes the fencing token.
 func (d *decider) hold(s *Set, why string) {
-	for i := range d.effects {
-		if e := &d.effects[i]; e.Kind == EffectHold && e.isOn(s) {
-			e.Partition = d.allowed(s) // The allowed partition may have risen since.
-			return
-		}
+	if e := firstOf(d.effects, func(e *Effect) bool { return e.Kind == EffectHold && e.isOn(s) }); e != nil {
+		e.Partition = d.allowed(s) // The allowed partition may have risen since.
+		return
 	}
 	d.do(Effect{Kind: EffectHold, Datacenter: s.Datacenter, Set: s.Name, Partition: d.allowed(s), Why: why})
 }

@@ -63,13 +63,9 @@ func (d *decider) begin() {
 
 // changedSet returns the first StatefulSet with a new template in a datacenter, or in any if that is "". It may be nil.
 func (d *decider) changedSet(datacenter string) *Set {
-	for i := range d.in.Sets {
-		s := &d.in.Sets[i]
-		if k := d.statusOf(s); hasNewTemplate(k) && (datacenter == "" || s.Datacenter == datacenter) {
-			return s
-		}
-	}
-	return nil
+	return firstOf(d.in.Sets, func(s *Set) bool {
+		return hasNewTemplate(d.statusOf(s)) && (datacenter == "" || s.Datacenter == datacenter)
+	})
 }
 
 // setChange describes the release by the change to s.

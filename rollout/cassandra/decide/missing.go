@@ -64,12 +64,7 @@ func (d *decider) markScaledToZero(s *Set) {
 
 // set returns the named StatefulSet of the input, or nil.
 func (d *decider) set(name setName) *Set {
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; s.Name == name.name && s.Datacenter == name.datacenter {
-			return s
-		}
-	}
-	return nil
+	return firstOf(d.in.Sets, func(s *Set) bool { return s.Name == name.name && s.Datacenter == name.datacenter })
 }
 
 // isUnseen reports whether a node's datacenter is unreachable or its StatefulSet is missing.

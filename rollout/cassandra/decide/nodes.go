@@ -44,12 +44,7 @@ func nodesOf(in *Input) []node {
 
 // pod returns the pod with the given ordinal, or nil.
 func (s *Set) pod(ordinal int32) *Pod {
-	for i := range s.Pods {
-		if s.Pods[i].Ordinal == ordinal {
-			return &s.Pods[i]
-		}
-	}
-	return nil
+	return firstOf(s.Pods, func(p *Pod) bool { return p.Ordinal == ordinal })
 }
 
 // next returns the revision that a pod would get if it were created now.
@@ -121,9 +116,14 @@ func (d *decider) fact(n *node) *ring.Fact { return d.in.Ring.Find(n.set.Datacen
 
 // find returns the node with the given pod name, or nil.
 func (d *decider) find(datacenter, pod string) *node {
-	for i := range d.nodes {
-		if n := &d.nodes[i]; n.set.Datacenter == datacenter && n.name == pod {
-			return n
+	return firstOf(d.nodes, func(n *node) bool { return n.set.Datacenter == datacenter && n.name == pod })
+}
+
+// firstOf returns a pointer to the first item of list that matches, or nil.
+func firstOf[T any](list []T, matches func(*T) bool) *T {
+	for i := range list {
+		if matches(&list[i]) {
+			return &list[i]
 		}
 	}
 	return nil
@@ -306,12 +306,10 @@ func (d *decider) editSet(s *Set) *v1alpha1.StatefulSetStatus {
 	if k := d.statusOf(s); k != nil {
 		return k
 	}
-	at := slices.IndexFunc(st.Datacenters, func(dc v1alpha1.CassandraDatacenterStatus) bool { return dc.Name == s.Datacenter })
-	if at < 0 {
-		at = len(st.Datacenters)
+	if d.statusOfDatacenter(s.Datacenter) == nil {
 		st.Datacenters = append(st.Datacenters, v1alpha1.CassandraDatacenterStatus{Name: s.Datacenter})
 	}
-	dc := &st.Datacenters[at]
+	dc := d.statusOfDatacenter(s.Datacenter)
 	dc.StatefulSets = append(dc.StatefulSets, v1alpha1.StatefulSetStatus{Name: s.Name})
 	return &dc.StatefulSets[len(dc.StatefulSets)-1]
 }

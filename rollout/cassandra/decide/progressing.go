@@ -21,12 +21,9 @@ func (d *decider) planProgressing() {
 		return
 	}
 	d.holdFinished()
-	for i := range d.in.Sets {
-		if s := &d.in.Sets[i]; !s.Observed {
-			// It is not known yet which of its nodes are new.
-			d.awaitController(s)
-			return
-		}
+	if s := firstOf(d.in.Sets, func(s *Set) bool { return !s.Observed }); s != nil {
+		d.awaitController(s)
+		return
 	}
 	// There may be an abort among the unread objects, which would not count once the release has ended or moved.
 	if d.awaitProblem(Problem.isUnread) {
@@ -83,14 +80,11 @@ func (d *decider) holdFinished() {
 
 // isOver reports whether no node waits for a template, or for its pod, and no gate is left.
 func (d *decider) isOver() bool {
-	for i := range d.nodes {
-		n := &d.nodes[i]
+	isPending := func(n *node) bool {
 		k := d.statusOf(n.set)
-		if k == nil || !n.set.Observed || k.FailedRevision != k.Revision && !n.isNew() {
-			return false
-		}
+		return k == nil || !n.set.Observed || k.FailedRevision != k.Revision && !n.isNew()
 	}
-	return d.st.Release.StepIndex == atEntry && !d.owesGates("")
+	return firstOf(d.nodes, isPending) == nil && d.st.Release.StepIndex == atEntry && !d.owesGates("")
 }
 
 // updateDatacenter moves the release to the right datacenter. A new template in the current or an

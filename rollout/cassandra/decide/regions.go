@@ -23,10 +23,7 @@ func (p Problem) WithRemedy(remedy string) Problem {
 
 // lost returns the Problem of the first datacenter that cannot be reached, or nil.
 func (d *decider) lost() *Problem {
-	if at := slices.IndexFunc(d.problems, func(p Problem) bool { return p.Lost != "" }); at >= 0 {
-		return &d.problems[at]
-	}
-	return nil
+	return firstOf(d.problems, func(p *Problem) bool { return p.Lost != "" })
 }
 
 func (d *decider) isLost(datacenter string) bool {

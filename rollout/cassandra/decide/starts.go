@@ -36,19 +36,16 @@ func (d *decider) trackLostPods() {
 // followFailedNode makes an updated node that no longer starts the restarting node again, so that it is treated like
 // one that has never started. It reports whether it found one.
 func (d *decider) followFailedNode() bool {
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if !d.mayTryOldTemplate(n) || !d.isWatched(n) {
-			continue
-		}
-		down := cmp.Or(d.downEntry(n), &v1alpha1.DownNode{Since: *gate.Second(d.fact(n).Since)})
-		r := d.newRestart(n, v1alpha1.RestartUpdate, d.statusOf(n.set).Revision, down.Since)
-		r.Pinned, r.WasUpdated = true, true
-		d.setRestarting([]v1alpha1.RestartingNode{r})
-		d.awaitNode(n, "start", "")
-		return true
+	n := firstOf(d.nodes, func(n *node) bool { return d.mayTryOldTemplate(n) && d.isWatched(n) })
+	if n == nil {
+		return false
 	}
-	return false
+	down := cmp.Or(d.downEntry(n), &v1alpha1.DownNode{Since: *gate.Second(d.fact(n).Since)})
+	r := d.newRestart(n, v1alpha1.RestartUpdate, d.statusOf(n.set).Revision, down.Since)
+	r.Pinned, r.WasUpdated = true, true
+	d.setRestarting([]v1alpha1.RestartingNode{r})
+	d.awaitNode(n, "start", "")
+	return true
 }
 
 // mayTryOldTemplate reports whether an updated node no longer starts, and its old template might help.

@@ -208,13 +208,11 @@ func (d *decider) trackDowntime() {
 
 // whyBad returns an obstacle if a node of the current datacenter is down, or one that is watched.
 func (d *decider) whyBad() *ring.Obstacle {
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if f := d.fact(n); f != nil && f.State == ring.Down && (n.set.Datacenter == d.st.Datacenter || d.isWatched(n)) {
-			return d.in.Ring.WhyUnhealthy(-1)
-		}
+	isBad := func(n *node) bool { return d.isDown(n) && (n.set.Datacenter == d.st.Datacenter || d.isWatched(n)) }
+	if firstOf(d.nodes, isBad) == nil {
+		return nil
 	}
-	return nil
+	return d.in.Ring.WhyUnhealthy(-1)
 }
 
 // IsAnalysed reports whether the current step is being analyzed. A pod keeps its name when it is

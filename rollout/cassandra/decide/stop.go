@@ -71,13 +71,11 @@ func (d *decider) isInTheWay(n *node) bool {
 
 // rollBackAny starts the rollback of the first node that satisfies may, and reports whether it found one.
 func (d *decider) rollBackAny(may func(*node) bool) bool {
-	for i := range d.nodes {
-		if n := &d.nodes[i]; may(n) {
-			d.restart(n, v1alpha1.RestartRollback, d.statusOf(n.set).From, *gate.Second(d.in.Now))
-			return true
-		}
+	n := firstOf(d.nodes, may)
+	if n != nil {
+		d.restart(n, v1alpha1.RestartRollback, d.statusOf(n.set).From, *gate.Second(d.in.Now))
 	}
-	return false
+	return n != nil
 }
 
 // rollBackReverted rolls back a node out of turn if its template was reverted and it alone makes the
@@ -171,12 +169,7 @@ func (d *decider) forgetFailures() {
 
 // nextRollback returns the next node to roll back, or nil.
 func (d *decider) nextRollback() *node {
-	for i := range d.nodes {
-		if n := &d.nodes[i]; d.needsRollback(n) {
-			return n
-		}
-	}
-	return nil
+	return firstOf(d.nodes, d.needsRollback)
 }
 
 // needsRollback reports whether n was changed by the failed release, and can be rolled back. It must be in the current
@@ -271,11 +264,8 @@ func (d *decider) revertWait() wait {
 		w.note("The template still runs on " + words.List(left, 5) + ".")
 	}
 	w.note("Weir does not retry its template automatically.")
-	for i := range d.nodes {
-		if n := &d.nodes[i]; !d.canRollBack(n) {
-			w.note(d.describeFormats(n) + " It can only be rebuilt from its neighbours.")
-			break
-		}
+	if n := firstOf(d.nodes, func(n *node) bool { return !d.canRollBack(n) }); n != nil {
+		w.note(d.describeFormats(n) + " It can only be rebuilt from its neighbours.")
 	}
 	w.remedy = "Push a fix, or restore the old template."
 	w.decision = d.command("abort", "--revert") + " restores it unless it comes from Git, and " + d.command("retry") + " tries again."

@@ -23,12 +23,7 @@ func (d *decider) editUpdate(datacenter string) *v1alpha1.CassandraDatacenterUpd
 
 // statusOfDatacenter returns the status entry for a datacenter, or nil.
 func (d *decider) statusOfDatacenter(name string) *v1alpha1.CassandraDatacenterStatus {
-	for i := range d.st.Datacenters {
-		if dc := &d.st.Datacenters[i]; dc.Name == name {
-			return dc
-		}
-	}
-	return nil
+	return firstOf(d.st.Datacenters, func(dc *v1alpha1.CassandraDatacenterStatus) bool { return dc.Name == name })
 }
 
 // editDatacenter is like statusOfDatacenter, but the result may be modified. Its lists must be copied first.

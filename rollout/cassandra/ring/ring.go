@@ -116,10 +116,7 @@ func (r *Ring) Facts() []Fact { return r.facts }
 
 // Find returns the node with the given pod name, or nil.
 func (r *Ring) Find(datacenter, pod string) *Fact {
-	if i := r.indexOf(datacenter, pod); i >= 0 {
-		return &r.facts[i]
-	}
-	return nil
+	return r.first(nil, func(f *Fact) bool { return f.Pod == pod && f.Datacenter == datacenter })
 }
 
 // indexOf returns the index of the node with the given pod name, or -1.
