@@ -43,16 +43,8 @@ func (d *decider) display() {
 	if d.stage() == v1alpha1.StageIdle {
 		st.Datacenter, st.Updated = "", ""
 	} else if !d.isLost(st.Datacenter) {
-		all, updated := 0, 0
-		for i := range d.nodes {
-			if n := &d.nodes[i]; n.set.Datacenter == st.Datacenter {
-				all++
-				if n.isNew() {
-					updated++
-				}
-			}
-		}
-		st.Updated = fmt.Sprintf("%d/%d", updated, all)
+		all := d.countNodes(st.Datacenter, func(*node) bool { return true })
+		st.Updated = fmt.Sprintf("%d/%d", d.countNodes(st.Datacenter, (*node).isNew), all)
 	}
 	st.Release.Position = ""
 	if at := int(st.Release.StepIndex); d.stage() == v1alpha1.StageProgressing && at >= 0 {

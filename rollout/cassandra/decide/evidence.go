@@ -44,7 +44,7 @@ func (d *decider) countEvidence(dc *v1alpha1.CassandraDatacenterStatus) int32 {
 	if d.crashesWithoutChange(dc) || dc.Update.Acceptances > 0 || d.isUpgrading() {
 		return 0
 	}
-	updated, crashes, repeats, byPod := d.countWatched(dc.Name), int32(0), 0, map[string]int{}
+	updated, crashes, repeats, byPod := d.countNodes(dc.Name, d.isWatched), int32(0), 0, map[string]int{}
 	for _, c := range d.recentCrashes(dc) {
 		if c.Container != "" && dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
 			crashes++
@@ -78,9 +78,10 @@ func (d *decider) recentCrashes(dc *v1alpha1.CassandraDatacenterStatus) []v1alph
 	})
 }
 
-func (d *decider) countWatched(datacenter string) (count int) {
+// countNodes returns how many nodes of a datacenter match.
+func (d *decider) countNodes(datacenter string, matches func(*node) bool) (count int) {
 	for i := range d.nodes {
-		if n := &d.nodes[i]; n.set.Datacenter == datacenter && d.isWatched(n) {
+		if n := &d.nodes[i]; n.set.Datacenter == datacenter && matches(n) {
 			count++
 		}
 	}
@@ -90,7 +91,7 @@ func (d *decider) countWatched(datacenter string) (count int) {
 // crashFinding returns the finding for a datacenter whose watched nodes keep crashing, or nil.
 func (d *decider) crashFinding(dc *v1alpha1.CassandraDatacenterStatus) *finding {
 	recent := d.recentCrashes(dc)
-	if len(recent) < MaxCrashes || d.countWatched(dc.Name) == 0 {
+	if len(recent) < MaxCrashes || d.countNodes(dc.Name, d.isWatched) == 0 {
 		return nil
 	}
 	var names []string

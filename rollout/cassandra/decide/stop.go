@@ -276,14 +276,11 @@ func (d *decider) revertWait() wait {
 }
 
 // countFailed returns how many nodes of a datacenter run a newest template that has failed.
-func (d *decider) countFailed(datacenter string) (failed int32) {
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if k := d.statusOf(n.set); n.set.Datacenter == datacenter && n.isNew() && k != nil && k.FailedRevision == n.pod.Revision {
-			failed++
-		}
-	}
-	return failed
+func (d *decider) countFailed(datacenter string) int32 {
+	return int32(d.countNodes(datacenter, func(n *node) bool {
+		k := d.statusOf(n.set)
+		return n.isNew() && k != nil && k.FailedRevision == n.pod.Revision
+	}))
 }
 
 // hasOld reports whether a node waits for a template that has not failed.
