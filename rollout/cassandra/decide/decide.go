@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -127,10 +128,7 @@ func (d *decider) plan() {
 
 // stage returns the stage of the release, which defaults to Idle.
 func (d *decider) stage() v1alpha1.Stage {
-	if s := d.st.Release.Stage; s != "" {
-		return s
-	}
-	return v1alpha1.StageIdle
+	return cmp.Or(d.st.Release.Stage, v1alpha1.StageIdle)
 }
 
 func (d *decider) planStage() {

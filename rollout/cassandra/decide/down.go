@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -21,11 +22,7 @@ func hasMissedWrites(f *ring.Fact, since time.Time) bool {
 	if !f.IsUp() || f.ChangedAt.IsZero() {
 		return false
 	}
-	window := f.Answer.MaxHintWindow
-	if window == 0 {
-		window = defaultHintWindow
-	}
-	return f.ChangedAt.Sub(since) > window
+	return f.ChangedAt.Sub(since) > cmp.Or(f.Answer.MaxHintWindow, defaultHintWindow)
 }
 
 // trackDownNodes updates status.ill, which lists the nodes that have been down for long or have missed
@@ -98,8 +95,7 @@ func (d *decider) ensureHealth() bool {
 		d.startRecovery(down)
 		return false
 	case down != nil && d.fact(down).IsUp():
-		o := d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, "")
-		d.awaitRing(o, "")
+		d.awaitRing(d.in.Ring.WhyNotBack(down.set.Datacenter, down.name, ""), "")
 		return false
 	case down != nil && slices.ContainsFunc(d.nodes, func(n node) bool { return d.isFrozen(n.set) && d.isDown(&n) }):
 		d.awaitEndOf(d.in.Freezes.NoStart) // The queued template may be the fix.

@@ -392,11 +392,5 @@ func (d *decider) newFormats(n *node) []string {
 	if f == nil || len(before) == 0 {
 		return nil
 	}
-	var formats []string
-	for _, format := range f.Formats {
-		if !slices.Contains(before, format) {
-			formats = append(formats, format)
-		}
-	}
-	return formats
+	return gate.Without(f.Formats, before)
 }

@@ -128,8 +128,7 @@ func (d *decider) missedApprovals() (missed []v1alpha1.ApprovalGate) {
 }
 
 func (d *decider) setGatesPending(datacenter string, pending bool) {
-	d.edit()
-	if dc := d.statusOfDatacenter(datacenter); dc != nil {
+	if dc := d.editDatacenter(datacenter); dc != nil {
 		dc.GatesPending = pending
 	}
 }

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -91,10 +92,7 @@ func (d *decider) isOver() bool {
 // earlier datacenter starts a new release, because existing approvals do not cover it.
 func (d *decider) updateDatacenter() {
 	r := &d.st.Release
-	next := d.chooseDatacenter()
-	if next == "" {
-		next = d.st.Datacenter
-	}
+	next := cmp.Or(d.chooseDatacenter(), d.st.Datacenter)
 	if r.StepIndex == atEntry {
 		if next != d.st.Datacenter || d.revision(next) != r.Revision {
 			if s := d.changedSet(next); s != nil && (next == d.st.Datacenter || d.hasNewerPush(next) || d.changeOf(next).Fields != d.changeOf(d.st.Datacenter).Fields) {
@@ -215,15 +213,13 @@ func (d *decider) hasChanged(datacenter string) bool {
 
 // hasFinished reports whether the release has updated all nodes of another datacenter.
 func (d *decider) hasFinished() bool {
-	for _, dc := range d.datacenters() {
+	return slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool {
 		if dc.Name == d.st.Datacenter || !d.hasChanged(dc.Name) || d.isReverting(dc.Name) {
-			continue
+			return false
 		}
-		if all, updated, _ := d.count(dc.Name); all > 0 && all == updated {
-			return true
-		}
-	}
-	return false
+		all, updated, _ := d.count(dc.Name)
+		return all > 0 && all == updated
+	})
 }
 
 // runSteps advances through the steps of the current datacenter until it has to wait.

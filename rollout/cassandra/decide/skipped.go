@@ -17,16 +17,12 @@ func (d *decider) pendingApprovals() []string {
 	}
 	var names []string
 	add := func(gates *v1alpha1.Gates, recorded []v1alpha1.GateStatus) {
-		if gates == nil {
-			return
-		}
-		for i := range gates.Approvals {
-			name := gates.Approvals[i].Name
+		for _, approval := range approvalsOf(gates) {
 			passed := slices.ContainsFunc(recorded, func(g v1alpha1.GateStatus) bool {
-				return g.Type == v1alpha1.GateApproval && g.Name == name && g.State == v1alpha1.GatePassed
+				return g.Type == v1alpha1.GateApproval && g.Name == approval.Name && g.State == v1alpha1.GatePassed
 			})
 			if !passed {
-				names = gate.AddNames(names, name)
+				names = gate.AddNames(names, approval.Name)
 			}
 		}
 	}

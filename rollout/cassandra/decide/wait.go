@@ -42,10 +42,7 @@ const (
 const maxHeadline = 160
 
 func (w *wait) headline() string {
-	if w.summary == "" {
-		return "Waiting for " + cmp.Or(w.short, "the StatefulSets")
-	}
-	return w.summary
+	return cmp.Or(w.summary, "Waiting for "+cmp.Or(w.short, "the StatefulSets"))
 }
 
 // message returns all texts of w, from what has happened to the next step.

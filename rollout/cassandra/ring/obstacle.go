@@ -1,6 +1,7 @@
 package ring
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -148,10 +149,7 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 	if o == nil {
 		o = r.whyUnproven(f, except)
 	}
-	if o == nil {
-		o = f.Obstacle()
-	}
-	return o
+	return cmp.Or(o, f.Obstacle())
 }
 
 // Obstacle returns a known reason why the node would not come back from a restart, or nil.
