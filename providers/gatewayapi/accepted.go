@@ -112,22 +112,17 @@ func (r *report) unconfirmed() map[string]string {
 
 // processed reports whether every existing parent has reported on the current generation, whatever the result.
 func (r *report) processed() bool {
-	for _, parent := range r.spec.ParentRefs {
-		if !r.parentProcessed(parent) && !slices.Contains(r.gone, r.parentKey(parent)) {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.spec.ParentRefs, r.isPending)
 }
 
 // unanswered reports whether all pending parents have never reported on any generation of the route.
 func (r *report) unanswered() bool {
-	for _, parent := range r.spec.ParentRefs {
-		if !r.parentProcessed(parent) && !slices.Contains(r.gone, r.parentKey(parent)) && len(r.answersOf(parent)) > 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(r.spec.ParentRefs, func(p gatewayv1.ParentReference) bool { return r.isPending(p) && len(r.answersOf(p)) > 0 })
+}
+
+// isPending reports whether parent exists and has yet to report on the current generation.
+func (r *report) isPending(parent gatewayv1.ParentReference) bool {
+	return !r.parentProcessed(parent) && !slices.Contains(r.gone, r.parentKey(parent))
 }
 
 // answersOf returns the status entries for a parent. Several controllers may report on it, such as two

@@ -61,6 +61,7 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 	if cookie == "" {
 		return nil
 	}
+	isSetCookie := func(h map[string]any) bool { return strings.EqualFold(objects.Text(h, "name"), "Set-Cookie") }
 	header := map[string]any{"name": "Set-Cookie", "value": cookie}
 	filters, _ := entry["filters"].([]any)
 	for _, filter := range objects.Children(entry, "filters") {
@@ -81,10 +82,6 @@ func setCookie(rule split.Rule, entry map[string]any, cookie string) *split.Refu
 		"type": string(gatewayv1.HTTPRouteFilterResponseHeaderModifier), "responseHeaderModifier": map[string]any{"add": []any{header}},
 	})
 	return nil
-}
-
-func isSetCookie(header map[string]any) bool {
-	return strings.EqualFold(objects.Text(header, "name"), "Set-Cookie")
 }
 
 // combine returns a match that requires both the rule's match base and the step's match m.
