@@ -49,12 +49,7 @@ func generatedFor(name string) string {
 
 // generatedRule returns the existing rule of kind k for v, or nil.
 func (r *route) generatedRule(v *view, k kind) *Rule {
-	for i := range r.generated {
-		if r.generated[i].Name == k.name(v.index, r.owner) && r.generated[i].List == v.List {
-			return &r.generated[i]
-		}
-	}
-	return nil
+	return firstOf(r.generated, func(g *Rule) bool { return g.Name == k.name(v.index, r.owner) && g.List == v.List })
 }
 
 // source returns the user's rule that a generated rule belongs to, and the generated rule's kind.

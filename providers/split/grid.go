@@ -61,12 +61,7 @@ func sum(weights []int64) (total int64) {
 
 // exact reports whether factor splits every weight without rounding.
 func exact(split []int64, factor, share int64) bool {
-	for _, w := range split {
-		if w*factor*share%full != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(split, func(w int64) bool { return w*factor*share%full != 0 })
 }
 
 // part returns the canary's part of total at share, rounded to the nearest integer. Ties favor stable.

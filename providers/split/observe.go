@@ -56,7 +56,9 @@ func (s *summary) add(r *route, status Status) {
 			s.lowest(lowest)
 		}
 	}
-	s.addRuleState(r.appliedRules())
+	rules := r.appliedRules()
+	s.Extras, s.Stray, s.Loose = s.Extras || rules.some, s.Stray || rules.unexpected, s.Loose || rules.affinityMissing
+	s.Whole = rules.allApplied && (s.routes == 1 || s.Whole)
 	// A reverted route that still has the annotation counts as split, because the policy splits it again
 	// on the next write.
 	s.Split = s.Split || r.split() || r.hint() >= 0
@@ -97,11 +99,6 @@ func (s *summary) observation() providers.Observation {
 	}
 	s.Unsplit = s.Unsplit && s.Split
 	return s.Observation
-}
-
-func (s *summary) addRuleState(c ruleState) {
-	s.Extras, s.Stray, s.Loose = s.Extras || c.some, s.Stray || c.unexpected, s.Loose || c.affinityMissing
-	s.Whole = c.allApplied && (s.routes == 1 || s.Whole)
 }
 
 // missing adds a route that could not be read. It has no weight and is not accepted.

@@ -132,12 +132,10 @@ func (r *route) beforeIncrease(weight int32) bound {
 
 // exceeding returns the first rule above its bound, or nil.
 func (r *route) exceeding(limit bound) *view {
-	for i, v := range r.views {
-		if _, highest := v.exposure(r.hint()); highest > limit(v) {
-			return &r.views[i]
-		}
-	}
-	return nil
+	return firstOf(r.views, func(v *view) bool {
+		_, highest := v.exposure(r.hint())
+		return highest > limit(*v)
+	})
 }
 
 // decrease returns the next patch for Lower, or nil if none is needed. The patch brings one rule down to

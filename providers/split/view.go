@@ -80,20 +80,22 @@ func (v view) withRename(records []original) view {
 
 // stableOf returns the pair whose stable Service is service, or nil.
 func stableOf(pairs []providers.Pair, service string) *providers.Pair {
-	i := slices.IndexFunc(pairs, func(p providers.Pair) bool { return service != "" && p.Stable == service })
-	if i < 0 {
-		return nil
-	}
-	return &pairs[i]
+	return firstOf(pairs, func(p *providers.Pair) bool { return service != "" && p.Stable == service })
 }
 
 // canaryOf returns the pair whose canary Service is service, or nil.
 func canaryOf(pairs []providers.Pair, service string) *providers.Pair {
-	i := slices.IndexFunc(pairs, func(p providers.Pair) bool { return service != "" && p.Canary == service })
-	if i < 0 {
-		return nil
+	return firstOf(pairs, func(p *providers.Pair) bool { return service != "" && p.Canary == service })
+}
+
+// firstOf returns a pointer to the first item of list that matches, or nil.
+func firstOf[T any](list []T, matches func(*T) bool) *T {
+	for i := range list {
+		if matches(&list[i]) {
+			return &list[i]
+		}
 	}
-	return &pairs[i]
+	return nil
 }
 
 // ours reports whether the rule has a backend of the workload.
