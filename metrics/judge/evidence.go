@@ -1,6 +1,9 @@
 package judge
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // above holds the equally weighted alternatives for a share above the limit, as odds ratios to the limit.
 var above = spaced(1.25, 2000, 24) //nolint:gochecknoglobals // a table that nothing writes
@@ -158,12 +161,9 @@ func exp(x float64) float64 {
 	return math.Exp(x)
 }
 
-// logSum returns the log-sum-exp of logs.
+// logSum returns the log-sum-exp of logs, which must not be empty.
 func logSum(logs []float64) float64 {
-	largest := math.Inf(-1)
-	for _, log := range logs {
-		largest = max(largest, log)
-	}
+	largest := slices.Max(logs)
 	if math.IsInf(largest, 0) {
 		return largest
 	}

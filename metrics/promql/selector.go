@@ -148,10 +148,8 @@ func (s Selector) Without(label string, values ...string) Selector {
 
 // Matches reports whether the selector matches a series with the given labels.
 func (s Selector) Matches(series map[string]string) bool {
-	if series[model.MetricNameLabel] != s.name {
-		return false
-	}
-	return !slices.ContainsFunc(s.matchers, func(m *labels.Matcher) bool { return !m.Matches(series[m.Name]) })
+	return series[model.MetricNameLabel] == s.name &&
+		!slices.ContainsFunc(s.matchers, func(m *labels.Matcher) bool { return !m.Matches(series[m.Name]) })
 }
 
 // Condition describes a positive label matcher.
