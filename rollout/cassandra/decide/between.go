@@ -10,10 +10,7 @@ import (
 )
 
 func (d *decider) termsBetween() gate.Terms {
-	between := d.in.Rollout.Spec.Between
-	if between == nil {
-		return gate.Terms{}
-	}
+	between := cmp.Or(d.in.Rollout.Spec.Between, &v1alpha1.Gates{})
 	return gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}
 }
 

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,10 +25,7 @@ func (d *decider) hashStep(step *v1alpha1.CassandraStep) string {
 
 // passed returns the gates that the release has passed. The caller must not modify their lists.
 func (d *decider) passed() v1alpha1.CassandraPassedGates {
-	if p := d.st.Release.Passed; p != nil {
-		return *p
-	}
-	return v1alpha1.CassandraPassedGates{}
+	return *cmp.Or(d.st.Release.Passed, &v1alpha1.CassandraPassedGates{})
 }
 
 // adoptPosition derives the passed gates of a release that an older controller began. If the spec has changed

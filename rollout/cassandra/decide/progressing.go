@@ -23,6 +23,7 @@ func (d *decider) planProgressing() {
 	}
 	d.holdFinished()
 	if s := firstOf(d.in.Sets, func(s *Set) bool { return !s.Observed }); s != nil {
+		// It is not known yet which of its nodes are new.
 		d.awaitController(s)
 		return
 	}
@@ -273,13 +274,11 @@ func (d *decider) runSteps() {
 func (d *decider) countForSteps() (all, updated, old int) {
 	here := d.st.Datacenter
 	all, updated, old = d.count(here)
-	for i := range d.nodes {
-		n := &d.nodes[i]
-		if k := d.statusOf(n.set); n.set.Datacenter == here && n.isNew() && k != nil && k.From == "" && !d.isWatched(n) {
-			all, updated = all-1, updated-1
-		}
-	}
-	return all, updated, old
+	unchanged := d.countNodes(here, func(n *node) bool {
+		k := d.statusOf(n.set)
+		return n.isNew() && k != nil && k.From == "" && !d.isWatched(n)
+	})
+	return all - unchanged, updated - unchanged, old
 }
 
 // awaitPods waits for nodes that are neither old nor new.
