@@ -141,14 +141,11 @@ func parseOriginals(value string) map[string][]original {
 }
 
 // formatOriginals is the inverse of parseOriginals.
-func formatOriginals(originals map[string][]original) (string, error) {
+func formatOriginals(originals map[string][]original) string {
 	maps.DeleteFunc(originals, func(_ string, list []original) bool { return len(list) == 0 })
 	if len(originals) == 0 {
-		return "", nil
+		return ""
 	}
-	b, err := json.Marshal(originals) // sorts the owners
-	if err != nil {
-		return "", fmt.Errorf("cannot record the user's weights: %w", err)
-	}
-	return string(b), nil
+	b, _ := json.Marshal(originals) // It sorts the owners. Strings and integers always encode.
+	return string(b)
 }

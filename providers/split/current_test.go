@@ -70,10 +70,7 @@ func TestRemovedFields(t *testing.T) {
 			}
 			increase := func(u *unstructured.Unstructured) *unstructured.Unstructured {
 				for range minWrites {
-					ops, err := newRoute(plain("HTTPRoute"), u, target.Routes[0], target).increase(2500, 7)
-					if err != nil {
-						t.Fatal(err)
-					}
+					ops := newRoute(plain("HTTPRoute"), u, target.Routes[0], target).increase(2500, 7)
 					if len(ops) == 0 {
 						return u
 					}
@@ -98,7 +95,7 @@ func TestRemovedFields(t *testing.T) {
 			if got := seen(u); got.affinityMissing == tc.current || got.allApplied != tc.current {
 				t.Errorf("%s: after the edit the route carries %+v", tc.reason, got)
 			}
-			_, versions := run(t, u, target, func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(2500, atMost(2500), 8) })
+			_, versions := run(t, u, target, func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(2500, atMost(2500), 8), nil })
 			u = increase(last(versions))
 			if diff := cmp.Diff(allApplied, seen(u), cmp.AllowUnexported(ruleState{})); diff != "" {
 				t.Errorf("%s: after an increase (-want +got):\n%s", tc.reason, diff)

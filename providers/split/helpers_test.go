@@ -85,15 +85,15 @@ func object(d Dialect) *unstructured.Unstructured {
 type plan func(*route) ([]jsonpatch.Operation, error)
 
 func decreasing(weight int32, token int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(weight, atMost(weight), token) }
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.decrease(weight, atMost(weight), token), nil }
 }
 
 func increasing(weight int32, token int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.increase(weight, token) }
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.increase(weight, token), nil }
 }
 
 func restoring(token int64) plan {
-	return func(r *route) ([]jsonpatch.Operation, error) { return r.restore(token) }
+	return func(r *route) ([]jsonpatch.Operation, error) { return r.restore(token), nil }
 }
 
 // run applies p until it is done, and returns the patches and every version of the object.

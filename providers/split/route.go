@@ -141,7 +141,7 @@ func (r *route) exceeding(limit bound) *view {
 // decrease returns the next patch for Lower, or nil if none is needed. The patch brings one rule down to
 // its bound, removes unexpected rules or one mirror, writes the token, and caps the annotation at
 // weight. If a rule's backends have different shares, it uses the lowest, so that none increases.
-func (r *route) decrease(weight int32, limit bound, token int64) ([]jsonpatch.Operation, error) {
+func (r *route) decrease(weight int32, limit bound, token int64) []jsonpatch.Operation {
 	m := r.metadata(token)
 	v := r.exceeding(limit)
 	for i, s := range m.splits {
@@ -162,7 +162,7 @@ func (r *route) decrease(weight int32, limit bound, token int64) ([]jsonpatch.Op
 // increase returns the next patch for Raise, or nil if none is needed. The patch sets one rule to weight
 // and updates its generated rules, restores a rule that is no longer selected, or adds missing mirrors.
 // It adds the canary backend even at weight 0, so that a load balancer can prepare for it.
-func (r *route) increase(weight int32, token int64) ([]jsonpatch.Operation, error) {
+func (r *route) increase(weight int32, token int64) []jsonpatch.Operation {
 	m := r.metadata(token)
 	m.setSplits(r, weight)
 	for i, v := range r.views {
@@ -186,7 +186,7 @@ func (r *route) increase(weight int32, token int64) ([]jsonpatch.Operation, erro
 // restore returns the next patch for Restore, or nil if none is needed. The first patch removes the split from
 // the annotation, so that the policy does not reapply it. The last removes the original weights and the token,
 // and the former pairs, by which the patches before it find their backends.
-func (r *route) restore(token int64) ([]jsonpatch.Operation, error) {
+func (r *route) restore(token int64) []jsonpatch.Operation {
 	m := r.metadata(token)
 	isOwn := func(s split) bool { return s.Owner == r.owner }
 	m.splits = slices.DeleteFunc(m.splits, isOwn)
@@ -250,12 +250,8 @@ func (m *metadata) record(r *route, next *view) {
 
 // patch combines ops with the metadata changes and a resourceVersion precondition. It returns nil if
 // nothing changes.
-func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Operation, error) {
+func (r *route) patch(ops []jsonpatch.Operation, m *metadata) []jsonpatch.Operation {
 	have := r.object.GetAnnotations()
-	originals, err := formatOriginals(m.originals)
-	if err != nil {
-		return nil, err
-	}
 	var label, total string
 	if len(m.splits) > 0 {
 		label = splitActive
@@ -266,16 +262,16 @@ func (r *route) patch(ops []jsonpatch.Operation, m *metadata) ([]jsonpatch.Opera
 	all := metadataOperations("annotations", have, map[string]string{
 		v1alpha1.SplitAnnotation: formatSplits(m.splits),
 		v1alpha1.SeqAnnotation:   withToken(have[v1alpha1.SeqAnnotation], r.owner, m.token),
-		originalAnnotation:       originals,
+		originalAnnotation:       formatOriginals(m.originals),
 		totalAnnotation:          total,
 	})
 	all = append(all, metadataOperations("labels", r.object.GetLabels(), map[string]string{splitLabel: label})...)
 	all = append(all, ops...)
 	if len(all) == 0 {
-		return nil, nil
+		return nil
 	}
 	version := jsonpatch.NewOperation("replace", "/metadata/resourceVersion", r.object.GetResourceVersion())
-	return append([]jsonpatch.Operation{version}, all...), nil
+	return append([]jsonpatch.Operation{version}, all...)
 }
 
 // services returns the sorted Services behind the rules that the owner may split, excluding canary Services.

@@ -50,10 +50,10 @@ func TestRoutingRulesPatches(t *testing.T) {
 	}{
 		"matches": {"each rule gets a generated rule, for requests that match", shop, b, increasing(0, 7)},
 		"matches-other": {"other matches take the place of the old ones, which go first", at(b, 0), c, func(r *route) ([]jsonpatch.Operation, error) {
-			if ops, err := r.decrease(0, atMost(0), 8); len(ops) > 0 || err != nil {
-				return ops, err
+			if ops := r.decrease(0, atMost(0), 8); len(ops) > 0 {
+				return ops, nil
 			}
-			return r.increase(0, 8)
+			return r.increase(0, 8), nil
 		}},
 		"matches-decrease": {"decreasing takes them away, and leaves those that are asked for", at(b, 500), cart, decreasing(500, 8)},
 		"mirror":           {"each rule mirrors to the canary", shop, with(cart, mirror(20)), increasing(0, 7)},
@@ -121,10 +121,10 @@ func TestRoutingRulesObserved(t *testing.T) {
 				t.Errorf("\n%s\n-want +got:\n%s", tc.reason, diff)
 			}
 			_, versions = run(t, u, tc.asked, func(r *route) ([]jsonpatch.Operation, error) {
-				if ops, err := r.decrease(500, atMost(500), 2); len(ops) > 0 || err != nil {
-					return ops, err
+				if ops := r.decrease(500, atMost(500), 2); len(ops) > 0 {
+					return ops, nil
 				}
-				return r.increase(500, 2)
+				return r.increase(500, 2), nil
 			})
 			got := newRoute(plain("HTTPRoute"), last(versions), tc.asked.Routes[0], tc.asked).appliedRules()
 			if asked := tc.asked.Extras != nil; got.allApplied != asked || got.some != asked || got.unexpected {

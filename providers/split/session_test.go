@@ -143,10 +143,10 @@ func TestSessionObserved(t *testing.T) {
 			}
 			weight := tc.asked.Session.Weight
 			_, versions := run(t, u, tc.asked, func(r *route) ([]jsonpatch.Operation, error) {
-				if ops, err := r.decrease(weight, atMost(weight), 8); len(ops) > 0 || err != nil {
-					return ops, err
+				if ops := r.decrease(weight, atMost(weight), 8); len(ops) > 0 {
+					return ops, nil
 				}
-				return r.increase(weight, 8)
+				return r.increase(weight, 8), nil
 			})
 			if got := seen(last(versions)); got != (ruleState{}) {
 				t.Errorf("\n%s\nafter a decrease and an increase the route carries %+v", tc.reason, got)

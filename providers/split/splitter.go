@@ -146,7 +146,7 @@ func (p *Splitter) Lower(ctx context.Context, target providers.Target, weight in
 			w := &writing{route: r, managed: r.object.GetManagedFields()}
 			written = append(written, w)
 			err = p.writeRules(ctx, target, w, token, nil, func(r *route) ([]jsonpatch.Operation, error) {
-				return r.decrease(weight, atMost(weight), token)
+				return r.decrease(weight, atMost(weight), token), nil
 			})
 		}
 		problems = append(problems, err)
@@ -182,7 +182,7 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 			if r.exceeding(limit) == nil && len(r.removeUnexpected()) == 0 {
 				return nil, nil
 			}
-			return r.decrease(weight, limit, token)
+			return r.decrease(weight, limit, token), nil
 		})
 		if err != nil {
 			return err
@@ -204,7 +204,7 @@ func (p *Splitter) Raise(ctx context.Context, target providers.Target, weight in
 			if err := cmp.Or(r.unsupported(weight), r.checkPolicies(target.Policies, r.copiesRules())); err != nil { // The route may have changed since the first read.
 				return nil, err
 			}
-			return r.increase(weight, token)
+			return r.increase(weight, token), nil
 		}
 		var err error
 		if routes[i] == nil {
@@ -224,7 +224,7 @@ func (p *Splitter) Restore(ctx context.Context, target providers.Target, token i
 	var problems []error
 	for _, ref := range target.Routes {
 		err := p.write(ctx, target, ref, token, confirm, func(r *route) ([]jsonpatch.Operation, error) {
-			return r.restore(token)
+			return r.restore(token), nil
 		})
 		if !errors.As(err, new(*providers.NotFoundError)) {
 			problems = append(problems, err)
