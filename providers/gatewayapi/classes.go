@@ -77,10 +77,6 @@ type classes struct {
 	known *lru.Cache
 }
 
-func newClasses(live client.Reader) *classes {
-	return &classes{live: live, known: lru.New(maxGateways)}
-}
-
 // get returns the class of a parent, and reads it unless the last attempt is younger than maxAge. If that
 // fails, the last answer remains valid unless the Gateway or its class is gone.
 func (cs *classes) get(ctx context.Context, k parentKey, maxAge time.Duration) class {

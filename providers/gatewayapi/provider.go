@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/providers/split"
@@ -8,7 +9,7 @@ import (
 
 // Part returns the split.Part for HTTPRoutes and GRPCRoutes.
 func Part(live client.Reader) split.Part {
-	p, c := parents{live: live, silence: newSilence()}, newClasses(live)
+	p, c := parents{live: live, silence: newSilence()}, &classes{live: live, known: lru.New(maxGateways)}
 	return split.Part{
 		Dialects: []split.Dialect{dialect{kind: "HTTPRoute", parents: p, classes: c}, dialect{kind: grpcRoute, parents: p, classes: c}},
 		Attached: policies{live: live}.attached,

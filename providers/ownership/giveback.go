@@ -16,12 +16,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// retryBackoff allows a few seconds of retries. Conflicts are common, because a gateway updates a
-// route's status as soon as its rules change.
-func retryBackoff() wait.Backoff {
-	return wait.Backoff{Duration: 5 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
-}
-
 // GiveBack returns the user's fields that Weir owns to their previous managers. before holds
 // managedFields from before Weir's write, and written is the result of that write. GiveBack does not
 // update written, which becomes stale. It writes nothing if Weir owns no such field.
@@ -30,8 +24,11 @@ func GiveBack(ctx context.Context, live client.Reader, writer client.Writer, bef
 	if err != nil {
 		return err
 	}
+	// Retry for a few seconds. Conflicts are common, because a gateway updates a route's status as soon as
+	// its rules change.
+	backoff := wait.Backoff{Duration: 5 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 10}
 	var last error
-	err = wait.ExponentialBackoffWithContext(ctx, retryBackoff(), func(ctx context.Context) (bool, error) {
+	err = wait.ExponentialBackoffWithContext(ctx, backoff, func(ctx context.Context) (bool, error) {
 		if last != nil {
 			if object, last = reread(ctx, live, object); last != nil || object == nil {
 				return last == nil, nil

@@ -111,7 +111,8 @@ func (c *Client) exchange(s stream, responses <-chan *discoveryv3.DiscoveryRespo
 			}
 			onResponse()
 			c.store(configs)
-			asked.received(r)
+			// The next request acknowledges r.
+			asked.version, asked.nonce, asked.due, asked.silence = r.GetVersionInfo(), r.GetNonce(), true, nil
 		}
 	}
 }
@@ -127,11 +128,6 @@ type subscriber struct {
 	due            bool
 	// silence fires when a response is overdue.
 	silence <-chan time.Time
-}
-
-// received marks r for acknowledgment.
-func (s *subscriber) received(r *discoveryv3.DiscoveryResponse) {
-	s.version, s.nonce, s.due, s.silence = r.GetVersionInfo(), r.GetNonce(), true, nil
 }
 
 // send sends all names if they have changed or an acknowledgment is due.
