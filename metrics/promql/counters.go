@@ -73,13 +73,10 @@ func saysTrouble(text string) bool {
 
 // IsTrouble reports whether the name or the outcome of a counter's series says that something went wrong.
 func IsTrouble(series map[string]string) bool {
-	if StatusClass(series) >= 3 && Status(series) != "304" {
+	hasException := func(label string) bool { return !slices.Contains(noException, strings.ToLower(series[label])) }
+	if StatusClass(series) >= 3 && Status(series) != "304" ||
+		slices.ContainsFunc([]string{"error", "error_type", "exception", "grpc_code"}, hasException) {
 		return true
-	}
-	for _, label := range []string{"error", "error_type", "exception", "grpc_code"} {
-		if !slices.Contains(noException, strings.ToLower(series[label])) {
-			return true
-		}
 	}
 	return slices.ContainsFunc(append(OutcomeLabels(), model.MetricNameLabel), func(label string) bool {
 		return series[label] != "" && saysTrouble(series[label])

@@ -317,13 +317,11 @@ func (d *decider) ensureCapped() bool {
 
 // routeProblem returns a problem that keeps Weir from checking the routes, or nil.
 func (o *observation) routeProblem() *Problem {
-	i := slices.IndexFunc(o.in.Problems, func(p Problem) bool {
-		return p.Reason == v1alpha1.ReasonUnsupported && p.Field == routesField
-	})
-	if i < 0 {
-		return nil
+	isOfRoutes := func(p Problem) bool { return p.Reason == v1alpha1.ReasonUnsupported && p.Field == routesField }
+	if i := slices.IndexFunc(o.in.Problems, isOfRoutes); i >= 0 {
+		return &o.in.Problems[i]
 	}
-	return &o.in.Problems[i]
+	return nil
 }
 
 // stopClock resets the step's clock and fences older writes, because the allowed exposure decreases.

@@ -168,8 +168,7 @@ func (d *decider) addHistory(result v1alpha1.ReleaseResult, message string) {
 		ExpeditedBy: r.ExpeditedBy,
 	}
 	st := d.edit()
-	st.History = slices.Insert(slices.Clone(st.History), 0, entry)
-	st.History = st.History[:min(len(st.History), maxHistory)]
+	st.History = append([]v1alpha1.HistoryEntry{entry}, st.History[:min(len(st.History), maxHistory-1)]...)
 }
 
 // ensureFinalizer keeps the CassandraRollout from disappearing while it holds StatefulSets.

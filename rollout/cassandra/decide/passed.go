@@ -91,10 +91,7 @@ func (d *decider) pass(p v1alpha1.CassandraPassedGates, approvals []v1alpha1.App
 }
 
 func approvalsOf(gates *v1alpha1.Gates) []v1alpha1.ApprovalGate {
-	if gates == nil {
-		return nil
-	}
-	return gates.Approvals
+	return cmp.Or(gates, &v1alpha1.Gates{}).Approvals
 }
 
 // passEarlierGates evaluates the gates that precede the steps of the current datacenter, and reports whether
