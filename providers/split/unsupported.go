@@ -120,7 +120,10 @@ func (r *route) unsupportedRule(v view, weight int32) error {
 		return r.refuse(RulePath(v.Rule, v.Entries), fmt.Sprintf("is split by Rollout %q already", other),
 			"give each Rollout a rule of its own")
 	}
-	if refusal := cmp.Or(r.refuseRoutingRules(&v), r.refuseSession(&v)); refusal != nil {
+	if refusal := r.refuseRoutingRules(&v); refusal != nil {
+		return refusal.of(r.String())
+	}
+	if refusal := r.refuseSession(&v); refusal != nil {
 		return refusal.of(r.String())
 	}
 	adds := 0

@@ -1,7 +1,6 @@
 package decide
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -69,8 +68,13 @@ func (d *decider) terms(purpose v1alpha1.RestartPurpose) ring.Terms {
 
 // whyWait returns the reason why a restart of n cannot begin now, or nil.
 func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstacle {
-	datacenter, r := n.set.Datacenter, d.in.Ring
-	if o := cmp.Or(d.whyProblem(purpose), r.Obstacle(datacenter, n.name, d.terms(purpose)), r.Late(datacenter, n.name)); o != nil {
+	if o := d.whyProblem(purpose); o != nil {
+		return o
+	}
+	if o := d.in.Ring.Obstacle(n.set.Datacenter, n.name, d.terms(purpose)); o != nil {
+		return o
+	}
+	if o := d.in.Ring.Late(n.set.Datacenter, n.name); o != nil {
 		return o
 	}
 	return d.whyPause(n)

@@ -1,7 +1,6 @@
 package ring
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -149,7 +148,10 @@ func (r *Ring) Obstacle(datacenter, pod string, terms Terms) *Obstacle {
 	if o == nil {
 		o = r.whyUnproven(f, except)
 	}
-	return cmp.Or(o, f.Obstacle())
+	if o == nil {
+		o = f.Obstacle()
+	}
+	return o
 }
 
 // Obstacle returns a known reason why the node would not come back from a restart, or nil.
