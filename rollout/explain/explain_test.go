@@ -69,7 +69,7 @@ func TestSystemIsNamed(t *testing.T) {
 }
 
 func TestNotice(t *testing.T) {
-	const unjudged = "Users: Unknown: the new version may serve them, and Weir has too little data to judge it."
+	const unjudged = "Users: Unknown: a new version may serve them, and Weir has too little data to judge it."
 	const why = "kubectl weir why pay -n shop"
 	check, abort := Command{"To list what has to be corrected (Weir releases no new version until then.)", "kubectl weir check pay -n shop"}, Command{"To roll it back", "kubectl weir abort pay -n shop --release 7"}
 	const release = "Release 7: web 1.4.2 to 1.5.0, change 3f2a91c, by carol."

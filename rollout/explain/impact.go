@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // unknownImpact is the impact while the status may be out of date.
@@ -12,12 +13,12 @@ const unknownImpact = "Unknown: Weir's controller does not report."
 
 // impact says whether users are affected. It is empty for a healthy service without a new version.
 func (v *View) impact() string {
-	switch a := v.Analysis; {
+	switch verdict := v.Analysis.Verdict; {
 	case v.Health != Healthy && v.Release.StableFailing != "" && v.Release.Stage.GoesUp():
 		return "Affected: the stable version fails their requests."
 	case v.Health != Healthy:
 		return "Probably affected: the service is not healthy."
-	case v.State == v1alpha1.ReasonKnownBad:
+	case v.State == v1alpha1.ReasonKnownBad, v.rollout != nil && v.rollout.Status.Stable.FailedBefore:
 		return "Probably affected: they get a version that has failed before."
 	case v.IsLetGo, !v.HasRelease() && !v.HasWaitingVersion():
 		return ""
@@ -25,26 +26,40 @@ func (v *View) impact() string {
 		return unknownImpact
 	case !v.mayServe():
 		return "Not affected by the new version, which serves none of them now."
-	case v.hasFailed():
+	case v.hasFailed(), v.KeepsUpdatedPods:
 		return "May be affected: the release has stopped, but its version still serves."
-	case a.Verdict == v1alpha1.VerdictNoData:
-	case v.LooksWorse(), v.looksHarmful(), v.hasFault(), v.Release.PodFailures.Count > 0, a.Verdict == v1alpha1.VerdictFail, a.Reason == evidence.ReasonStableFailsToo:
+	case !v.HasRelease():
+	case v.isSuspect():
 		return "May be affected: there are signs of a fault, and the new version still serves."
-	case a.Verdict == v1alpha1.VerdictPass, a.Verdict == v1alpha1.VerdictNoFailure:
+	case (verdict == v1alpha1.VerdictPass || verdict == v1alpha1.VerdictNoFailure) && !v.IsAnalysisFromEarlierStep():
 		return "No sign that they are affected: the metrics show no harm so far."
 	}
-	return "Unknown: the new version may serve them, and Weir has too little data to judge it."
+	return "Unknown: a new version may serve them, and Weir has too little data to judge it."
 }
 
-// mayServe reports whether users may get the new version. A step without a weight may still match requests.
+// isSuspect reports whether pods or metrics speak against the release. Missing metrics do not.
+func (s *Subject) isSuspect() bool {
+	a := s.Analysis
+	return a.Verdict == v1alpha1.VerdictFail || a.Reason == evidence.ReasonLooksWorse || a.Reason == evidence.ReasonStableFailsToo ||
+		slices.ContainsFunc(s.Release.Gates, gate.WasHarm) || s.Release.PodFailures.Count > 0 || s.hasFault() && a.Verdict != v1alpha1.VerdictNoData
+}
+
+// mayServe reports whether users may get a version that has not been promoted.
 func (s *Subject) mayServe() bool {
 	if s.ring != nil {
-		return s.HasRelease() && slices.ContainsFunc(s.ring.Status.Nodes, func(n v1alpha1.CassandraNodeStatus) bool { return n.Updated })
+		return s.State != v1alpha1.ReasonRolledBack || len(s.finishedDatacenters()) > 0
 	}
-	st := &s.rollout.Status
-	if !s.Release.Stage.UnderWay() || s.KeepsUpdatedPods {
-		return st.Canary.Replicas > 0 || s.KeepsUpdatedPods
+	// The status does not count the pods that an earlier release has left in a StatefulSet.
+	mayHaveLeftPods := !s.hasFailed() && len(s.History) > 0 && s.History[0].Result != v1alpha1.ResultPromoted
+	r := s.rollout
+	st := &r.Status
+	switch isPinned := st.Record.Lowered && len(st.Traffic.Services) > 0; {
+	case s.KeepsUpdatedPods, mayHaveLeftPods && r.Spec.IsStatefulSet() && r.Spec.OnFailure == v1alpha1.FailureHold:
+		return true
+	case st.Canary.Replicas == 0 && !s.Release.Stage.UnderWay():
+		return false
+	case st.Canary.Replicas > 0 && (ByPods(r) || st.Traffic.Provider == v1alpha1.ProviderKubernetes && !isPinned):
+		return true // The share counts only available pods, and others may work too.
 	}
-	hasNoShare := st.Exposure.Configured == "0%" && (st.Exposure.Accepted == "0%" || ByPods(s.rollout))
-	return !hasNoShare || st.Canary.AvailableReplicas > 0 && !s.hasFailed() && !s.looksHarmful()
+	return st.Exposure.Configured != "0%" || st.Exposure.Accepted != "0%"
 }

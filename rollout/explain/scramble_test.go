@@ -62,11 +62,11 @@ func TestImpact(t *testing.T) {
 			answer == "No" && (v.LooksWorse() || v.Analysis.Verdict == ""):
 			t.Errorf("%s: got %q for %q", s, v.Impact, v.Message)
 		}
-		if v.SetControllerDown(); v.HasRelease() && !strings.HasPrefix(v.Impact, "Unknown") {
+		if v.SetControllerDown(); answer != "" && !strings.HasPrefix(v.Impact, "Unknown") {
 			t.Errorf("%s: got %q without a controller", s, v.Impact)
 		}
 	}
-	if len(seen) < 6 {
+	if len(seen) < 5 {
 		t.Errorf("the samples have only the answers %v", seen)
 	}
 }

@@ -121,7 +121,7 @@ func (v *View) SetControllerDown() {
 	if v.TimeLeft = ""; v.goesOn() {
 		v.NothingToDo, v.Actions[0] = false, Action{Note: "Start Weir's controller."}
 	}
-	if v.NeedsPerson = v.Group != GroupStable; v.HasRelease() {
+	if v.NeedsPerson = v.Group != GroupStable; v.Impact != "" {
 		v.Impact = unknownImpact
 	}
 }

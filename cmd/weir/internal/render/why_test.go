@@ -182,7 +182,7 @@ func TestWhyOfRing(t *testing.T) {
 	want := `shop/shop  Needs approval  a person must act  release 7, us-1 1/2
 
 Status    c-r2-0 has received nothing from c-r1-0.
-Users     Unknown: the new version may serve them, and Weir has too little data to judge it.
+Users     Unknown: a new version may serve them, and Weir has too little data to judge it.
 Gates     ! Approval next
 
 Checks    Warn drain-hook: StatefulSet c has no preStop hook.
