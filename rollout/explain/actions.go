@@ -166,6 +166,8 @@ func (v *View) addApproval(gate string) {
 // addNextStep adds the next step for a state in which neither the controller nor a gate names one.
 func (v *View) addNextStep() {
 	switch r := v.rollout; {
+	case r != nil && v.State == v1alpha1.ReasonUnsupported: // The status does not say whether the workload is held.
+		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Until then, a new version waits or rolls out unchecked."})
 	case Unable(v.State):
 		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Weir releases no new version until then."})
 	case v.Health != Healthy && r != nil:

@@ -285,7 +285,7 @@ func TestAdviceOnLabel(t *testing.T) {
 	const message = "the workload has the label weir.dev/rollout=off"
 	for reason, want := range map[string]string{
 		v1alpha1.ReasonNotManaged:  "without steps",
-		v1alpha1.ReasonUnsupported: "Weir releases no new version",
+		v1alpha1.ReasonUnsupported: "rolls out unchecked",
 	} {
 		r := pay(func(r *v1alpha1.Rollout) {
 			r.Status.Conditions = []metav1.Condition{

@@ -38,7 +38,7 @@ func sliceBadge(v v1alpha1.VerdictValue) Badge {
 func (s *Subject) SuspectSlices() (lines []string) {
 	for _, x := range s.Analysis.Slices {
 		isNamed := slices.ContainsFunc(s.Analysis.Metrics, func(m v1alpha1.MetricStatus) bool { return m.Name == x.Metric && m.Slice == x.Name })
-		if x.Verdict == v1alpha1.VerdictNoFailure || isNamed {
+		if x.Verdict == v1alpha1.VerdictNoFailure || isNamed || !s.HasRelease() {
 			continue
 		}
 		m := v1alpha1.MetricStatus{Name: x.Metric, Slice: x.Name, CanaryValue: x.CanaryValue, StableValue: x.StableValue}

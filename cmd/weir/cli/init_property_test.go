@@ -147,7 +147,7 @@ func TestInitAgreesWithController(t *testing.T) {
 			if strings.HasPrefix(cause, "Ingress/") && slices.Contains(all, discoverytest.ALBClass) && !slices.Contains(all, discoverytest.ALBBinding) {
 				cause = "set alb to true"
 			}
-			if strings.Contains(out, refused) != isRefused || !strings.Contains(out, strings.TrimSuffix(cause, ".")) {
+			if strings.Contains(out, "no release starts until you correct this") != isRefused || !strings.Contains(out, strings.TrimSuffix(cause, ".")) {
 				t.Fatalf("the controller says %q about:\n%s", cause, out)
 			}
 			if isRefused {

@@ -17,6 +17,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
+	"github.com/weir-dev/weir/cmd/weir/internal/generate"
 	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 	"github.com/weir-dev/weir/cmd/weir/internal/render"
 	"github.com/weir-dev/weir/metrics/probes"
@@ -25,9 +26,6 @@ import (
 
 // defaultReplicas is the assumed workload size if neither the files nor --replicas give one.
 const defaultReplicas = 10
-
-// refused begins the warning about a problem that keeps the planned release from starting.
-const refused = "no release starts until you correct this: "
 
 // unknownDelay is the note for a plan that cannot know the default of spec.propagationDelay.
 const unknownDelay = "Waits for a cloud load balancer are not included. Behind one, set spec.propagationDelay to see them."
@@ -146,7 +144,7 @@ func (s *session) plans(ctx context.Context, names, files []string, stdin io.Rea
 		_, refusals := all.classes.Preflight(ctx, r, nil, "")
 		for _, f := range refusals {
 			f.File, f.Warning = "", false
-			_ = s.warn(refused + f.String()) // A warning does not change the result.
+			_ = s.warn(generate.Refusal(f.Field) + f.String()) // A warning does not change the result.
 		}
 		sized := service
 		w := all.workload(inspect.Kind(r), r.Namespace, r.Spec.WorkloadRef.Name)
@@ -195,7 +193,7 @@ func (s *session) planLive(ctx context.Context, c *discovery.Cluster, r *v1alpha
 	}
 	outlook := c.Preflight(ctx, c, r)
 	for _, p := range outlook.Problems {
-		_ = s.warn(refused + p.Field + ": " + p.Message) // A warning does not change the result.
+		_ = s.warn(generate.Refusal(p.Field) + p.Field + ": " + p.Message) // A warning does not change the result.
 	}
 	r = r.DeepCopy()
 	found, delayErr := outlook.Propagation(r)

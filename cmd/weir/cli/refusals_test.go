@@ -134,6 +134,10 @@ func TestRefusedSetups(t *testing.T) {
 			}
 			expect("controller", "refused", controllerSays(t, all), nil)
 
+			refused := "no release starts until you correct this"
+			if name == "ReadWriteOnce" {
+				refused += ", and new versions can roll out unchecked"
+			}
 			input := strings.Join(files, "\n---\n")
 			out, err := runWithInput(t, "---\n"+input, "lint", "-f", "-")
 			expect("lint -f", "Rollout/web", out, err)

@@ -23,6 +23,14 @@ import (
 	"github.com/weir-dev/weir/rollout/workload"
 )
 
+// Refusal begins the warning about a problem in a field. Weir does not begin to hold a workload that it cannot release.
+func Refusal(field string) string {
+	if strings.HasPrefix(field, "spec.workloadRef") {
+		return "no release starts until you correct this, and new versions can roll out unchecked: "
+	}
+	return "no release starts until you correct this: "
+}
+
 // preflight warns of what the controller would say about the manifests, once they are applied to cluster.
 func (g *generator) preflight(ctx context.Context, cluster client.Reader) {
 	view := applied{cluster, g.Manifests}
@@ -33,7 +41,7 @@ func (g *generator) preflight(ctx context.Context, cluster client.Reader) {
 	o := g.cluster.Preflight(ctx, view, g.Rollout)
 	g.problems = o.Problems
 	for _, p := range o.Problems {
-		g.warn("no release starts until you correct this: %s: %s", p.Field, p.Message)
+		g.warn("%s%s: %s", Refusal(p.Field), p.Field, p.Message)
 	}
 	if len(o.Problems) == 0 && o.Route != nil && !o.Route.Accepted {
 		g.warn("a release waits until the routes are accepted: %s", o.Route.Message)

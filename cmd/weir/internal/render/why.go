@@ -83,7 +83,7 @@ func traffic(r *inspect.Report) (lines []string) {
 		lines = append(lines, words.Join("; ", append([]string{share}, shareNotes(x, r.Facts.ByPods)...)...)+".")
 		if x.MeasuredRequests > 0 && !r.Evidence.IsEarlier {
 			lines = append(lines, fmt.Sprintf("It got %s of %d %s.", x.Measured, x.MeasuredRequests, events))
-		} else if x.NotMeasured != "" && !r.Facts.ByPods {
+		} else if x.NotMeasured != "" && !r.Facts.ByPods && r.Analysis.Verdict != v1alpha1.VerdictNoData { // Missing metrics have their own remedy.
 			lines = append(lines, "Its share is not measured because "+words.Sentence(x.NotMeasured))
 		}
 	}

@@ -130,6 +130,22 @@ func TestWhy(t *testing.T) {
 			}),
 			want: []string{"Evidence  AnalysisTemplate \"errors\" does not exist: create it, or correct the name\n"},
 		},
+		"NoStaleSlices": {
+			reason: "the findings of a version that is gone are not shown",
+			rollout: fixture.Rollout(v1alpha1.ReasonStable, "Stable.", func(r *v1alpha1.Rollout) {
+				r.Status.Analysis = fixture.FailedSlice("/cart")
+			}),
+			want: []string{"Status    Stable.\n\nNext"},
+		},
+		"SourceDown": {
+			reason: "missing metrics explain why the share is not measured",
+			rollout: fixture.Rollout(v1alpha1.ReasonHeld, "Held.", func(r *v1alpha1.Rollout) {
+				waitingForApproval(r)
+				r.Status.Exposure.MeasuredRequests, r.Status.Exposure.NotMeasured = 0, "no counter shows requests"
+				r.Status.Analysis.Verdict = v1alpha1.VerdictNoData
+			}),
+			want: []string{"25% of the traffic.\n"},
+		},
 		"Invalid": {
 			reason:  "with an invalid spec, the text says that Weir changes nothing",
 			rollout: fixture.Rollout(v1alpha1.ReasonInvalidSpec, "spec.traffic: no.", nil),
