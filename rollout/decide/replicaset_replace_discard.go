@@ -93,10 +93,14 @@ func (rs replacingSets) podsToKeep() int32 {
 // indispensable returns how many of the canary's pods the service needs to have least available pods.
 // Until another pod has shown that it can start, that is all for which there is room.
 func (rs replacingSets) indispensable(c *podGroup, least int32) int32 {
-	if others := rs.othersInUse(); others > 0 {
-		return min(c.Available, max(least-min(others, rs.sparedByUpdate(c)), 0))
+	serving := c.Available
+	if c.HasSurge { // The additional pod of a restart stays only while c wants the pod that it serves for.
+		serving++
 	}
-	return min(c.Available, rs.room())
+	if others := rs.othersInUse(); others > 0 {
+		return min(serving, max(least-min(others, rs.sparedByUpdate(c)), 0))
+	}
+	return min(serving, rs.room())
 }
 
 // sparedByUpdate returns how many other pods the rolling update is sure to leave. Until its controller has
