@@ -21,7 +21,8 @@ func (env *environment) apply(t template) {
 	s := env.editSet()
 	before := *s
 	stable := templateOf(env.live().Status.Stable.Revision)
-	env.mayDowngrade = env.mayDowngrade || t != before.template && t == stable || stable != 0 && t.core() != before.template.core() && t.core() == stable.core()
+	returnsBy := func(id func(template) template) bool { return id(t) != id(before.template) && id(t) == id(stable) }
+	env.mayDowngrade = env.mayDowngrade || t != before.template && t == stable || stable != 0 && (returnsBy(template.core) || returnsBy(env.version))
 	switch s.template = t; {
 	case env.cfg.Validating, s.label == name && t != before.template:
 		s.partition, s.unheld, s.reapplied = held, false, true
