@@ -117,7 +117,7 @@ type ledger struct {
 	confined bool
 	// unexposed is true if the version was allowed no requests at that time.
 	unexposed bool
-	// hadStablePods is true if Weir saw half of the stable pods then.
+	// hadStablePods is true if half of the stable pods were available then, or Weir saw that many.
 	hadStablePods bool
 	// faltered is true if canary pods have failed on their own in this release.
 	faltered bool
@@ -428,7 +428,7 @@ func (env *environment) transition(p *process, old, now *v1alpha1.RolloutStatus,
 		l.unexposed = isUnexposed && old.Record.StandIn != old.Canary.Revision
 		l.confined = env.isConfined(p, old) && old.Record.StandIn != old.Canary.Revision
 		stable := p.kept.sets.find(hashNamed(old.Stable.Revision))
-		l.hadStablePods = stable != nil && 2*stable.available >= p.kept.target.replicas
+		l.hadStablePods = stable != nil && 2*stable.available >= p.kept.target.replicas || env.canTakeOver(hashNamed(old.Stable.Revision))
 		l.firstWrite = env.routed() && env.routes.live().isNamedBy(decide.WithReleaseTraffic(&p.rollout)) && (env.anySplit() || env.canaryOfWeir() != nil && !now.Record.RollingUpdate)
 		env.noteRejection(old, now)
 	case v1alpha1.StageAdopting:

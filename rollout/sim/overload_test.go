@@ -9,17 +9,19 @@ import (
 const maxLoad = 2
 
 // load returns the requests of the busiest pod, as a multiple of what each gets while all replicas serve.
+// As in served, the pods of a deleted workload do not count.
 func (env *environment) load() (most float64) {
 	sv, rs, all := env.services.live(), env.routes.live(), env.sets.live()
 	weight := 0.0
 	for i := range rs.n {
 		weight += float64(rs.list[i].weight) / float64(v1alpha1.FullWeight) / float64(rs.n)
 	}
+	serving := func(s *set) int32 { return share(s.ownerUID == env.target.live().uid, min(s.size, s.available)) }
 	perPod := func(pin hash, s *set, share float64) float64 {
 		pods := int32(0)
-		for _, other := range all.list[:all.n] {
-			if pin.selectsAll() || pin == other.hash {
-				pods += min(other.size, other.available)
+		for i := range all.n {
+			if other := &all.list[i]; pin.selectsAll() || pin == other.hash {
+				pods += serving(other)
 			}
 		}
 		if pin.selectsAll() || pin == s.hash {
@@ -28,7 +30,7 @@ func (env *environment) load() (most float64) {
 		return 0
 	}
 	for i := range all.n {
-		if s := &all.list[i]; min(s.size, s.available) > 0 {
+		if s := &all.list[i]; serving(s) > 0 {
 			most = max(most, perPod(sv.user.pin, s, 1-weight)+perPod(sv.canary.pin, s, weight))
 		}
 	}
