@@ -408,6 +408,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	l.changesAtStart = env.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
 	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.hadTwoPods = false, false, false, false, false, false
+	l.stripped = l.stripped || old.Release.Number == 0 && env.services.live().user.pin == both // A former Rollout left it so.
 	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped || old.Record.StandIn != "", 0
 	l.rewrites, l.routesRenamed = 0, false
 	l.opened, l.podsUp, l.rollbackStarted, l.testFailed = false, false, false, false

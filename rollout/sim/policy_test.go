@@ -87,7 +87,8 @@ func (env *environment) checkClassApprovals(p *process, old, now *v1alpha1.Rollo
 	share, stable := allowedShare(now), p.kept.sets.find(hashNamed(now.Stable.Revision))
 	down := stable == nil || stable.available == 0 || stable.size == 0 || old.Record.StandIn != ""
 	stays := share <= allowedShare(old) && !isCanaryShared(now) && (down || p.policy.missing)
-	if c := p.kept.sets.find(hashNamed(now.Canary.Revision)); c != nil && env.ledger.forced && now.Record.Seq == now.Record.ReleaseSeq {
+	mayInherit := env.ledger.forced || old.Release.Number == 0 // A Rollout that waits may have added its finalizer.
+	if c := p.kept.sets.find(hashNamed(now.Canary.Revision)); c != nil && mayInherit && now.Record.Seq == now.Record.ReleaseSeq {
 		hasAllPods := !env.pinsService() && c.size >= p.kept.target.replicas
 		stays = stays || hasAllPods || env.services.at(p.View[kindServices]).user.pin == c.hash // A former Rollout left it so.
 	}
