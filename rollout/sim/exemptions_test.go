@@ -58,6 +58,7 @@ var (
 	podsChangedBeforeWrite    = limit(1700, "O1: pods changed before a write")
 	recoveredBeforeWrite      = limit(65, "B1: the first pod became available before a write that was decided without any")
 	scaledBeforeWrite         = limit(190, "O1: replicas changed before a write")
+	pinLostBeforeDelete       = limit(65, "O1: the Service lost its pin before a canary was deleted")
 	podsChangedBeforeRollback = limit(400, "O2: pods changed before a write of a rollback")
 )
 
@@ -104,9 +105,11 @@ var (
 
 // The Rollout was deleted by force.
 var (
-	leftoversCleared = limit(65, "O1: a new Rollout removes what the former one left")
-	pausedAfterForce = limit(1700, "L5: the workload stays paused after a forced deletion")
-	splitAfterForce  = limit(350, "L4: a route stays split after a forced deletion")
+	leftoversCleared  = limit(65, "O1: a new Rollout removes what the former one left")
+	previewAfterForce = limit(65, "H17: the preview also selects a former Rollout's canary that serves for stable")
+	routesNotNamed    = limit(65, "L4: a new Rollout is deleted while it names other routes than the former one")
+	pausedAfterForce  = limit(1700, "L5: the workload stays paused after a forced deletion")
+	splitAfterForce   = limit(350, "L4: a route stays split after a forced deletion")
 )
 
 // Pods are missing.

@@ -103,9 +103,11 @@ func (env *environment) checkPreview(st *v1alpha1.RolloutStatus) {
 	if kept {
 		want = hashNamed(st.Stable.Revision)
 	}
+	isInherited := kept && st.Release.Number == 1 && len(st.History) > 0 && st.History[0].Refused
 	switch {
 	case v.exists != wanted:
 		env.violate("L4", "there is a preview Service: %t, and the spec asks for one: %t", v.exists, wanted)
+	case v.exists && v.pin == hash{} && isInherited && !env.canTakeOver(want) && env.exempt(previewAfterForce):
 	case v.exists && v.pin != want:
 		env.violate("H17", "at rest the preview selects %q, not %q", pinName(v.pin), pinName(want))
 	}

@@ -289,10 +289,11 @@ func (env *environment) checkRemains() {
 
 // checkTraffic checks that Weir has restored the user's routes and Services.
 func (env *environment) checkTraffic() {
-	rs, sv := env.routes.live(), env.services.live()
+	ro, rs, sv := env.rollout.live(), env.routes.live(), env.services.live()
 	for i := range rs.n {
-		late := (env.ledger.fencedLate || env.ledger.forced) && !env.rollout.live().exists
-		if rs.list[i].split || rs.list[i].token != 0 && !env.exemptIf(late, tokenLeft) {
+		late := (env.ledger.fencedLate || env.ledger.forced) && !ro.exists
+		isUnknown := !ro.exists && ro.Status.Release.Number == 0 && !rs.isNamedBy(&ro.Rollout)
+		if (rs.list[i].split || rs.list[i].token != 0 && !env.exemptIf(late, tokenLeft)) && !env.exemptIf(isUnknown, routesNotNamed) {
 			env.violate("L4", "route %d is not the user's", i)
 		}
 	}

@@ -74,6 +74,20 @@ func (env *environment) evictsAfterLostPin(p *process, e *decide.Effect) bool {
 	return e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin
 }
 
+// deletesAfterLostPin reports whether e deletes a canary that the user's Service did not select when p read it, and
+// the Service has lost its pin since.
+func (env *environment) deletesAfterLostPin(p *process, e *decide.Effect) bool {
+	read := env.services.at(p.View[kindServices]).user.pin
+	return e.Kind == decide.EffectDeleteCanary && !read.selectsAll() && read != hashNamed(e.Revision) && env.services.live().user.pin == hash{}
+}
+
+// clearsLeftovers reports whether e removes what a former Rollout has left. A canary that is older than the first
+// release is such a leftover even after the new Rollout has added its finalizer.
+func (env *environment) clearsLeftovers(e *decide.Effect) bool {
+	isLeft := env.ledger.forced || e.Kind == decide.EffectDeleteCanary
+	return isLeft && env.status().Release.Number == 0 && (e.Kind == decide.EffectSetWeight || env.cfg.Replace)
+}
+
 func share(serves bool, of int32) int32 {
 	if serves {
 		return of
@@ -102,7 +116,8 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectEvict && env.config.surge == e.Revision: // The surge pod serves, even if no other could start by now.
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
-	case l.forced && st.Release.Number == 0 && (e.Kind == decide.EffectSetWeight || env.cfg.Replace) && env.exempt(leftoversCleared):
+	case env.clearsLeftovers(e) && env.exempt(leftoversCleared):
+	case env.deletesAfterLostPin(p, e) && env.exempt(pinLostBeforeDelete):
 	case env.stale(p) && e.Kind == decide.EffectEvict && env.exempt(lateEviction):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
