@@ -116,8 +116,9 @@ func (v *Version) IsBehind(entries []Entry) bool {
 }
 
 // hasMovedOn reports whether a predecessor has promoted the change, and is busy with a later one.
+// One without a workload runs neither.
 func (v *Version) hasMovedOn(e *Entry, m *match) bool {
-	if !m.isExact || m.push == nil || !isPromoted(*m.push) {
+	if !m.isExact || m.push == nil || !isPromoted(*m.push) || e.Cause == v1alpha1.ReasonWorkloadNotFound {
 		return false
 	}
 	switch latest := e.Pushes[0]; e.State {

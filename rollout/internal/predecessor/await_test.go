@@ -50,6 +50,8 @@ func play(t *testing.T, script string) (Version, []Entry, time.Time) {
 			api.running, api.Released = api.Pushes[0].VersionHash, api.Pushes[0].VersionHash
 		case "state":
 			api.State = v1alpha1.PredecessorState(arg)
+		case "cause":
+			api.State, api.Cause = v1alpha1.PredecessorWaiting, arg
 		case "degrade":
 			api.Pushes = Degrade(api.Pushes, api.stable)
 		case "waits-for":
@@ -179,6 +181,9 @@ func TestAwait(t *testing.T) {
 		{"new annotation during a release", refs + "api:v2@b promote:api web:v2@b begin web:v2@d", ""},
 		{"revert after that annotation", refs + "api:v2@b promote:api web:v2@b begin web:v2@d api:v1@c promote:api", "Abandoned"},
 		{"fix with that annotation", refs + "api:v2@b promote:api web:v2@b begin web:v2@d api:v1@c promote:api api:v3@d promote:api", ""},
+		{"paused with a later commit", refs + "api:v2@b promote:api api:v3@c cause:Paused web:v2@b", ""},
+		{"deleted with a later commit", refs + "api:v2@b promote:api api:v3@c cause:WorkloadNotFound web:v2@b", "Waiting"},
+		{"deleted during a release", refs + "api:v2@b promote:api web:v2@b begin cause:WorkloadNotFound", "Waiting"},
 		{"degraded during a release", refs + "api:v2@b promote:api web:v2@b begin state:Degraded", "Degraded"},
 
 		{"other images", remote + "web:v2 5m", "NotPushed"},
