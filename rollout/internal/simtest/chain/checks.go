@@ -25,7 +25,7 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 	}
 	version, begins := m.workload.VersionOf(now.Canary.Revision), now.Release.Number != old.Release.Number
 	grows := old.Release.Stage == v1alpha1.StageProgressing && (now.Record.DesiredWeight > old.Record.DesiredWeight || now.Release.Stage != old.Release.Stage)
-	isUnblocked := now.Record.Early && isExpedited && now.Release.ExpeditedBy != ""
+	isUnblocked := (old.Record.Early || now.Record.Early) && isExpedited && now.Release.ExpeditedBy != ""
 	if begins && now.Release.Stage.GoesUp() {
 		m.released = append(m.released, v.manifest)
 	}
