@@ -171,6 +171,7 @@ func TestAwait(t *testing.T) {
 		{"template may follow the annotation", refs + "web:v2@b 5m api:v1@b", "Settling"},
 		{"own annotation came first", refs + "web:v1@b web:v2@b 5m", "NotPushed"},
 		{"stale annotation", refs + "web:v2@a", "Settling"},
+		{"fix after a stale annotation", refs + "api:v2@b web:v2@b web:v3@b 5m api:v3@c promote:api", ""},
 		{"reverted by hand", refs + "api:v2@b 5m api:v1@b 5m web:v2@b 5m", "Abandoned"},
 		{"reverted after its promotion", refs + "api:v2@b promote:api api:v1@c promote:api web:v2@b", "Abandoned"},
 		{"commit that reverts only the predecessor", refs + "api:v2@b web:v2@b 5m api:v1@c web:v2@c 5m", "Abandoned"},

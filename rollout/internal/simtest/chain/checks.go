@@ -155,6 +155,9 @@ func (m *Member) hasLaterPromotion(l *link, v Version) bool {
 func (v *View) whyUnsettled(m *Member, l *link, change Manifest) string {
 	r := l.report()
 	promotion, isExact := m.sameChange(l, change)
+	if promotion.IsZero() && m.isUnmarked(l, change) && m.hasLaterPromotion(l, change.Version) {
+		promotion, m.unordered[change.Version] = r.stable().at, true // The predecessor may have skipped the version.
+	}
 	first := m.firstPush(v.manifest.Version)
 	switch {
 	case l.fault != "", r.rollout == nil:
@@ -191,6 +194,16 @@ func (m *Member) sameChange(l *link, change Manifest) (promotion time.Time, isEx
 		promotion = r.promoted[i].at
 	}
 	return promotion, isExact
+}
+
+// isUnmarked reports whether neither the annotation nor the images tell a predecessor's push of a change from a later one.
+func (m *Member) isUnmarked(l *link, change Manifest) bool {
+	return m.sharesRef(change) && (!l.isRemote() || m.chain.images(change.Version) == m.chain.images(m.latest().stable().Version))
+}
+
+// sharesRef reports whether another version was pushed with the annotation of a manifest.
+func (m *Member) sharesRef(change Manifest) bool {
+	return slices.ContainsFunc(m.pushes, func(p push) bool { return p.Ref == change.Ref && p.Version != change.Version })
 }
 
 // has reports whether a manifest was ever pushed.
@@ -357,9 +370,7 @@ func (m *Member) isSettled(l *link) bool {
 	}
 	i, stable := m.firstPush(own.template), r.stable().Version
 	ref := m.pushes[i].Ref
-	isOnly := func(of *Member, v Version) bool {
-		return of.has(Manifest{v, ref}) && !slices.ContainsFunc(of.pushes, func(p push) bool { return p.Ref == ref && p.Version != v })
-	}
+	isOnly := func(of *Member, v Version) bool { return of.has(Manifest{v, ref}) && !of.sharesRef(Manifest{v, ref}) }
 	isForward := slices.IsSortedFunc(l.to.pushes, func(a, b push) int { return cmp.Compare(a.Version, b.Version) })
 	isSeen := slices.Contains(m.waited, m.pushes[i].Manifest) && slices.Contains(l.to.released, Manifest{stable, ref})
 	return ref != "" && isSeen && isForward && isOnly(m, own.template) && isOnly(l.to, stable) && r.hasNewVersion() && !l.to.wasDegraded[stable]
