@@ -127,6 +127,11 @@ func (m *Member) isLeftOver(l *link, v Version) bool {
 		return false
 	}
 	first, stable := m.pushes[m.firstPush(v)], l.report().stable()
+	if i := slices.IndexFunc(l.to.pushes, func(p push) bool { return p.Manifest == first.Manifest }); i > 0 {
+		if before := l.to.pushes[i-1]; before.Version == v && !l.to.sharesRef(before.Manifest) {
+			return false // What has failed came with an earlier commit.
+		}
+	}
 	return first.Ref != "" && slices.Contains(m.waited, first.Manifest) && slices.Contains(l.to.failed, first.Manifest) &&
 		!l.to.has(Manifest{stable.Version, first.Ref}) && stable.at.Before(l.to.pushes[l.to.firstPush(v)].at)
 }
