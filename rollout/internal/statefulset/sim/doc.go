@@ -7,7 +7,7 @@
 //	U1  no release is promoted unless a user has given or skipped each approval of its spec
 //	U2  after a revert, no pod runs with the configuration of the reverted version
 //	U3  only a failure, an abort or a revert makes Weir downgrade a pod that a step has updated, and a
-//	    frozen push ends no release
+//	    frozen push ends no release unless it goes back
 //	U4  no Freeze holds the return to the previous stable version
 //	U5  scaling neither takes the last stable pod nor blocks a release, and an event reports excess pods
 //	R1  a restart reaches the stable pods, whatever another version waits for

@@ -339,6 +339,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	if from, to := templateOf(old.Stable.Revision), templateOf(st.Stable.Revision); from != 0 && to != 0 && from.core() != to.core() {
 		emergency := r.fleet.NoStart != nil && to.core() == env.previous && was.Stage.GoesUp() && !env.wasExpedited
 		env.wasExpedited = was.Stage.GoesUp() && (was.ExpeditedBy != "" || is.Number == was.Number && is.ExpeditedBy != "")
+		env.noteReplaced(from.core(), to.core())
 		if env.previous = from.core(); emergency {
 			env.previous = 0
 		}

@@ -22,6 +22,8 @@ type story struct {
 	hadAll [templates]bool
 	// previous is the version that was stable before the present one, unless users have left it during a Freeze.
 	previous template
+	// earlier has the versions that were stable before the present one and were not reverted, oldest first.
+	earlier []template
 	// wasExpedited is true if the stable version was. Users may return to such a version even if they leave it during a Freeze.
 	wasExpedited bool
 	// began is the number of replicas when the release began.
@@ -72,8 +74,17 @@ func (env *environment) isFreezable(release int64, revision string) bool {
 	return !env.isRequested(v1alpha1.ActionExpedite, release) && templateOf(revision).core() != env.previous
 }
 
+// noteReplaced notes that another version has become stable.
+func (s *story) noteReplaced(from, to template) {
+	if i := slices.Index(s.earlier, to); i >= 0 {
+		s.earlier = s.earlier[:i]
+	} else {
+		s.earlier = append(s.earlier, from)
+	}
+}
+
 // checkSuperseded checks that a frozen push has not ended a release that has pods, or can get its lost ones again,
-// and that another push asks nobody to act.
+// and that another push asks nobody to act. A version from before the stable one ends a release even if it is frozen.
 func (env *environment) checkSuperseded(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if is := &r.rollout.Status.Release; is.Stage == v1alpha1.StageRollingBack && is.Cause == v1alpha1.CauseSuperseded &&
 		env.state() == v1alpha1.ReasonHeld && r.decision.Waiting.Reason != decide.WaitStable {
@@ -83,7 +94,7 @@ func (env *environment) checkSuperseded(r *reconciler, old *v1alpha1.RolloutStat
 	lost := old.Release.VerifiedAt != nil && old.Canary.AvailableReplicas > 0 && r.read.replicas > 1 && allowedPods(&v1alpha1.Rollout{Spec: r.rollout.Spec, Status: *old}, r.read.replicas) > 0
 	serves = serves || lost && r.sawRevision(old.Canary.Revision) && r.read.current != r.read.template
 	frozen := r.fleet.NoStart != nil && env.isFreezable(old.Release.Number+1, r.read.template.String())
-	if serves && frozen && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
+	if serves && frozen && !slices.Contains(env.earlier, r.read.template.core()) && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
 		env.Violate("U3", "the frozen push of %s ends release %d", r.read.template, old.Release.Number)
 	}
 }
