@@ -37,7 +37,9 @@ func (run Simulation) Check(t *testing.T, pkg string, schedules uint64, limits s
 	}
 	perThousand(countStarts, 400)
 	perThousand(countFinished, 200)
-	perThousand(countEarly, 1)
+	if !strings.Contains(pkg, "statefulset") { // A StatefulSet can wait only with its newest template.
+		perThousand(countEarly, 1)
+	}
 	for state := range strings.FieldsSeq("Settling Connecting NotPushed Waiting Releasing Soaking RolledBack Degraded Overdue Abandoned NotFound Unreachable Cycle") {
 		perThousand(countWait+state, 2)
 	}
