@@ -135,6 +135,7 @@ func (d *decider) planStage() {
 	switch d.stage() {
 	case v1alpha1.StageProgressing:
 		d.planProgressing()
+		d.showCrashes()
 	case v1alpha1.StageRollingBack:
 		d.planRollingBack()
 	case v1alpha1.StageAborted:

@@ -65,6 +65,20 @@ func (d *decider) awaitAcceptance() bool {
 	return true
 }
 
+// showCrashes lets a finding about crashes replace a wait that can last long without an alert. The wait for a node
+// that is down stays, because it says how to get the node back.
+func (d *decider) showCrashes() {
+	w := d.waiting
+	isQuiet := w.reason == WaitBack || w.reason == WaitFrozen || w.reason == WaitApproval
+	keepsCrashing := func(dc v1alpha1.CassandraDatacenterStatus) bool { return d.crashFinding(&dc) != nil }
+	if !isQuiet || d.stage() != v1alpha1.StageProgressing || !slices.ContainsFunc(d.st.Datacenters, keepsCrashing) || d.firstDown() != nil {
+		return
+	}
+	if d.awaitAcceptance() && w.reason == WaitApproval {
+		d.waiting.note(w.detail) // It may warn against changes of the schema.
+	}
+}
+
 func hasNoApprovers(g v1alpha1.GateStatus) bool { return len(g.Approvers) == 0 }
 
 // accept records the acceptance of a finding.
