@@ -19,6 +19,9 @@ const (
 	flakyUptime = 200 * time.Second
 	// flakyCrashes is how often a node does that. A real one never stops, but a schedule has to come to rest.
 	flakyCrashes = 5
+	// crashReconciles is what one such crash may add to the reconciles until rest. The node can stay down until Weir
+	// recovers it, which takes about nine minutes, with a poll every ten seconds.
+	crashReconciles = 60
 	// provenUptime is how long a node must have been up after a crash before the release goes on.
 	provenUptime = 5*time.Minute - clockSkew
 )
@@ -49,6 +52,7 @@ func (env *environment) crash(node int) {
 	env.die(node)
 	p, at, l := &env.pods.Next()[node], env.places[node], &env.ledger
 	env.nodes[node].crashes++
+	env.Leader.Passes -= crashReconciles // The limit of Settle assumes that faults have stopped.
 	k, o := env.known(at.set), env.owner.Live()
 	isReleased := stageOf(&o.Status) == v1alpha1.StageProgressing && p.isUpdated(k) && !k.HasFailed()
 	isShared := false // Nodes that the release has not updated exit too.
