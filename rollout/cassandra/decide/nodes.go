@@ -200,10 +200,12 @@ func (d *decider) chooseDatacenter() string {
 }
 
 // hasUpdatedNode reports whether a node of a datacenter has the newest template of a StatefulSet that has changed.
+// A revert counts only while a node has yet to return, or it would let the other racks go ahead of their turn.
 func (d *decider) hasUpdatedNode(datacenter string) bool {
+	hasRevert := d.countNodes(datacenter, func(n *node) bool { return d.isOld(n) && !hasNewTemplate(d.statusOf(n.set)) }) > 0
 	return slices.ContainsFunc(d.nodes, func(n node) bool {
 		k := d.statusOf(n.set)
-		return n.set.Datacenter == datacenter && n.isNew() && k != nil && k.From != ""
+		return n.set.Datacenter == datacenter && n.isNew() && k != nil && k.From != "" && (hasRevert || hasNewTemplate(k))
 	})
 }
 
