@@ -15,7 +15,7 @@ import (
 func (env *environment) accept() bool {
 	gates := env.status().Release.Gates
 	g := &v1alpha1.GateStatus{Name: gate.FindingGate(gates)}
-	if !slices.ContainsFunc(gates, gate.IsRingFinding) || env.answered(g) {
+	if !env.owner.Live().exists || !slices.ContainsFunc(gates, gate.IsRingFinding) || env.answered(g) {
 		return false
 	}
 	env.createApproval(v1alpha1.ActionApprove, g.Name, "alice")
