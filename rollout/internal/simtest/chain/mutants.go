@@ -58,7 +58,11 @@ func (run Simulation) CheckMutants(t *testing.T) {
 		mutant          Mutant
 	}{
 		{"IgnoresDegraded", "N1", mistakes(v1alpha1.PredecessorDegraded, "")},
-		{"IgnoresCut", "N1", mistakes(v1alpha1.PredecessorUnreachable, "")},
+		{"IgnoresCut", "N1", func(_ *decide.Input, e *predecessor.Entry) {
+			if e.State == v1alpha1.PredecessorUnreachable {
+				*e = predecessor.Entry{} // A remote one without pushes would still lack the images.
+			}
+		}},
 		{"IgnoresSoak", "N1", func(_ *decide.Input, e *predecessor.Entry) { e.Hold = "" }},
 		{"IgnoresChangeRef", "N1", editsTheirs(func(p *v1alpha1.Push) { p.ChangeRef = "" })},
 		{"NoQuietTime", "N1", editsOwn(func(p *v1alpha1.Push) { p.Time.Time = p.Time.Add(-time.Minute) })},
