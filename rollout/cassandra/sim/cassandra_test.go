@@ -53,6 +53,8 @@ type cassandra struct {
 	unreachable bool
 	// running is the quality of the template that the node last started with.
 	running quality
+	// ran is that template, or 0 if the node has not restarted.
+	ran template
 	// config is the template with which users wrote the ConfigMap that the node has read, or 0 for the first.
 	config template
 	// downAt is when the node last went down. hintsUntil is when the replay of its hints ends.
@@ -149,6 +151,7 @@ func (env *environment) comeUp(node int, t template) {
 	env.ledger.configSeen[node], env.ledger.deletedByOperator[node] = false, 0
 	n.rewritten = n.rewritten || env.quality[t] == rewriting
 	before := n.running
+	n.ran = t
 	if n.running = env.quality[t]; before == unresponsive || n.running == unresponsive {
 		n.unreachable = n.running == unresponsive
 	}

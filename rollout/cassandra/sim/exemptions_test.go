@@ -18,6 +18,9 @@ const (
 	pushedAgain  = "currentRevision: a user has pushed it again"
 	overwritten  = "currentRevision: the controller has overwritten the correction"
 
+	// K7: a push holds the StatefulSet between two pods of an update, so the node gets the template that it last ran.
+	pushedBetweenPods = "a push returns a restarting node to the failed template that it ran"
+
 	// K1, K7, K5, K11: a user has asked for the restart of this node.
 	requested = "a user has requested the restart"
 
@@ -107,6 +110,7 @@ var limits = simtest.Limits{
 	restDropped:   7_000,
 	restCrashes:   21_000,
 
+	pushedBetweenPods:    100,
 	failedStarts:         100,
 	crashedWhileOutdated: 100,
 	crashesWhileBlocked:  100,

@@ -41,6 +41,8 @@ type ledger struct {
 
 	// ended is the last pod of each node that was deleted.
 	ended [maxNodes]pod
+	// endedAt is when that happened.
+	endedAt [maxNodes]time.Time
 	// deletedByOperator counts the consecutive pods of each node that the operator has deleted in the recovery phase.
 	deletedByOperator [maxNodes]int
 	// configSeen marks the nodes that have read the ConfigMap of a template that Weir has seen.

@@ -139,6 +139,7 @@ func (c *sync) delete(ordinal int, replace bool) {
 // endPod starts the termination of a pod.
 func (env *environment) endPod(node int) {
 	env.notePodEnd(node)
+	env.ledger.endedAt[node] = env.Now
 	p := &env.pods.Next()[node]
 	p.rv++
 	p.terminating, p.ready, p.changedAt, p.startsAt = true, false, env.Now, env.Now.Add(10*time.Second)

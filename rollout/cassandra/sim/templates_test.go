@@ -163,14 +163,8 @@ func (env *environment) created(node int, seen *set, t template) {
 	if held && newest && k != nil && !old && !wanted && !env.exempt(env.outOfControl(node, seen)) {
 		env.Violate("K4", "%s was held, and returns with the new template %s", env.podName(node), t)
 	}
-	if f := l.failed[at.set]; f.template == t {
-		switch {
-		case wanted && purpose == v1alpha1.RestartRequest && env.exempt(requested):
-		case env.exempt(env.outOfControl(node, seen)):
-		case !held && seen.token < f.seq && env.exempt(holdInFlight):
-		default:
-			env.Violate("K7", "%s starts with template %s, which has failed", env.podName(node), t)
-		}
+	if l.failed[at.set].template == t {
+		env.checkFailedTemplate(node, seen, before, wanted && purpose == v1alpha1.RestartRequest)
 	}
 	if env.quality[t] != broken || old {
 		return
@@ -178,6 +172,27 @@ func (env *environment) created(node int, seen *set, t template) {
 	if wanted && purpose != v1alpha1.RestartRequest || !wanted && !env.exempt(env.outOfControl(node, seen)) {
 		env.checkSpread(node, before, t, wanted && !cancelled)
 	}
+}
+
+// checkFailedTemplate checks K7 for a new pod that has a failed template. before is the template of the last pod.
+func (env *environment) checkFailedTemplate(node int, seen *set, before template, isRequested bool) {
+	at := &env.places[node]
+	switch f, held := env.ledger.failed[at.set], at.ordinal < seen.partition; {
+	case isRequested && env.exempt(requested):
+	case env.exempt(env.outOfControl(node, seen)):
+	case !held && seen.token < f.seq && env.exempt(holdInFlight):
+	case held && env.isPushedBetweenPods(node, seen, before) && f.template == env.nodes[node].ran && env.exempt(pushedBetweenPods):
+	default:
+		env.Violate("K7", "%s starts with template %s, which has failed", env.podName(node), f.template)
+	}
+}
+
+// isPushedBetweenPods reports whether the last pod of a node had the template of its update, before, and a user has
+// replaced that template since the pod's deletion.
+func (env *environment) isPushedBetweenPods(node int, seen *set, before template) bool {
+	r := env.restartIn(env.status(), node)
+	return r != nil && r.Purpose == v1alpha1.RestartUpdate && templateNamed(r.Revision) == before && seen.template != before &&
+		!seen.pushedAt.Before(env.ledger.endedAt[node])
 }
 
 // checkSpread checks that a broken template reaches no second node in a release. watched is true
