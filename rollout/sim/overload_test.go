@@ -65,7 +65,11 @@ func (env *environment) checkLoadAtRest() {
 	if stable == nil || stable.available < env.target.live().replicas || !isProgressing(st) {
 		return
 	}
-	if load := env.load(); load > maxLoad+1e-9 {
+	most := float64(maxLoad)
+	if env.cfg.OtherCallers == v1alpha1.OtherCallersShared {
+		most++ // Besides its weight, a canary pod gets as many requests as a stable one.
+	}
+	if load := env.load(); load > most+1e-9 {
 		env.violate("NoCanaryStaysOverloaded", "a pod has %.1f times its usual requests", load)
 	}
 }
