@@ -40,7 +40,7 @@ func (v *View) impact() string {
 // isSuspect reports whether pods or metrics speak against the release. Missing metrics do not.
 func (s *Subject) isSuspect() bool {
 	a := s.Analysis
-	return a.Verdict == v1alpha1.VerdictFail || a.Reason == evidence.ReasonLooksWorse || a.Reason == evidence.ReasonStableFailsToo ||
+	return a.Verdict == v1alpha1.VerdictFail || slices.Contains([]string{evidence.ReasonLooksWorse, evidence.ReasonStableFailsToo, evidence.ReasonNoWork}, a.Reason) ||
 		slices.ContainsFunc(s.Release.Gates, gate.WasHarm) || s.Release.PodFailures.Count > 0 || s.hasFault() && a.Verdict != v1alpha1.VerdictNoData
 }
 

@@ -80,6 +80,7 @@ func TestNothingToDo(t *testing.T) {
 		"Crash":      func(s *explain.Subject, _ time.Time) { s.Release.PodFailures.Count = 1 },
 		"LooksWorse": func(s *explain.Subject, _ time.Time) { s.Analysis.Reason = evidence.ReasonLooksWorse },
 		"BothFail":   func(s *explain.Subject, _ time.Time) { s.Analysis.Reason = evidence.ReasonStableFailsToo },
+		"NoWork":     func(s *explain.Subject, _ time.Time) { s.Analysis.Reason = evidence.ReasonNoWork },
 		"NoData":     func(s *explain.Subject, _ time.Time) { s.Analysis.Verdict = v1alpha1.VerdictNoData },
 		"LateFailure": func(s *explain.Subject, _ time.Time) {
 			s.Release.Stage, s.Analysis.Verdict = v1alpha1.StageAdopting, v1alpha1.VerdictFail

@@ -109,10 +109,9 @@ func (s *Subject) Standing(now time.Time) Standing {
 
 // areVersionsHealthy reports whether nothing speaks against either version, and no metrics are missing that could.
 func (s *Subject) areVersionsHealthy() bool {
-	hasTrouble := s.Release.PodFailures.Count > 0 && s.HasRelease() || s.rollout != nil && s.rollout.Status.Stable.Trouble != ""
-	a := s.Analysis
-	isInDoubt := a.Verdict == v1alpha1.VerdictNoData || a.Verdict == v1alpha1.VerdictFail || a.Reason == evidence.ReasonStableFailsToo
-	return s.health() == Healthy && !s.hasFailed() && !s.LooksWorse() && !hasTrouble && (!isInDoubt || !s.HasRelease())
+	hasTrouble := s.rollout != nil && s.rollout.Status.Stable.Trouble != ""
+	isInDoubt := s.HasRelease() && (s.Analysis.Verdict == v1alpha1.VerdictNoData || s.isSuspect())
+	return s.health() == Healthy && !s.hasFailed() && !hasTrouble && !isInDoubt
 }
 
 func (s *Subject) health() Health {
