@@ -31,6 +31,8 @@ func drawOutcome(o outcome, named string, into *Curve) error {
 	for _, held := range b.request.Holding { // The finding has ended with the canary's traffic.
 		if held.Metric == b.name && statusVerbs[held.Type] != "" {
 			o.figures.answers, o.figures.slice = held.Type, held.Subject
+		} else if held.Metric == b.name && held.Type == v1alpha1.FindingUncounted {
+			o.figures.isApart, o.message = true, "requests that the canary has not counted cannot be plotted: see the evidence"
 		}
 	}
 	s, f := b.shownSlice(o.figures)

@@ -106,15 +106,15 @@ func TestCurvesOfOtherFindings(t *testing.T) {
 		r.Weight, r.StableServices, r.CanaryServices = 5000, []string{"web"}, []string{"web-canary"}
 		v, c := verdictOf(t, e, r), curvesOf(t, e, r)[0]
 		curves := []Curve{c}
-		if name == "Redirected" { // The hold has taken the canary's traffic.
+		if name != "Refused" { // The hold has taken the canary's traffic.
 			r.Weight, r.StepStart, r.Holding = 0, time.Time{}, v.Findings
 			curves = append(curves, curvesOf(t, e, r)[0])
 		}
-		for _, c := range curves {
+		for i, c := range curves {
 			own, others := c.all()
 			isShown := c.What == strings.ToLower(name)+" requests" && own.Bad > 0 && own.Bad == own.Total && others.Bad == 0 && others.Total > 0
 			if name == "Uncounted" {
-				isShown = len(c.Windows) == 0 && c.Missing == v.Metrics[0].Message
+				isShown = len(c.Windows) == 0 && (c.Missing == v.Metrics[0].Message || i > 0 && strings.Contains(c.Missing, "not counted"))
 			}
 			if v.Step != fail && v.Doubt == "" || !isShown {
 				t.Errorf("%s: got %q with %v and %v, or %q; the verdict is %s %q", name, c.What, own, others, c.Missing, v.Step, v.Message)

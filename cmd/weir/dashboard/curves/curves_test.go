@@ -96,6 +96,19 @@ func TestName(t *testing.T) {
 	}
 }
 
+// TestRequestAfterFailure checks that the evaluator gets a step, without which it would plot no refusals.
+func TestRequestAfterFailure(t *testing.T) {
+	start := metav1.NewTime(time.Now().Add(-time.Hour))
+	rollout := &v1alpha1.Rollout{Status: v1alpha1.RolloutStatus{
+		Release:  v1alpha1.ReleaseStatus{Stage: v1alpha1.StageAborted, StartTime: &start},
+		Analysis: v1alpha1.AnalysisStatus{Verdict: v1alpha1.VerdictFail},
+	}}
+	got, err := NewReader(Options{Client: fake.NewClientBuilder().Build()}).request(t.Context(), Prometheus{}, rollout, nil)
+	if err != nil || !got.StepStart.Equal(start.Time) {
+		t.Errorf("got a step since %s and error %v, want one since %s", got.StepStart, err, start)
+	}
+}
+
 // TestStep checks that a StatefulSet's plots cover the current step, also for users who cannot list pods.
 func TestStep(t *testing.T) {
 	now := time.Now()

@@ -131,6 +131,9 @@ func (r *Reader) request(ctx context.Context, source Prometheus, rollout *v1alph
 		Replicas: cmp.Or(status.Record.Replicas, status.Stable.Replicas), Services: routing.Pairs, IsRouted: len(routing.Pairs) > 0, IsSticky: routing.Sticky,
 	})
 	request.CanaryRevision, request.Now = cmp.Or(request.CanaryRevision, status.Release.FailedRevision), end(rollout, r.now())
+	if request.StepStart.IsZero() && status.Analysis.Verdict == v1alpha1.VerdictFail {
+		request.StepStart = request.Start // Some failures, such as refusals, are only looked for during a step.
+	}
 	i := slices.IndexFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, metrics.UsesRequestSignal) })
 	if i < 0 {
 		return request, nil
