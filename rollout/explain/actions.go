@@ -166,10 +166,8 @@ func (v *View) addApproval(gate string) {
 // addNextStep adds the next step for a state in which neither the controller nor a gate names one.
 func (v *View) addNextStep() {
 	switch r := v.rollout; {
-	case r != nil && v.State == v1alpha1.ReasonUnsupported: // The status does not say whether the workload is held.
-		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Until then, a new version waits or rolls out unchecked."})
 	case Unable(v.State):
-		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: "Weir releases no new version until then."})
+		v.add(Action{Purpose: "To list what has to be corrected", Command: v.command("check"), Note: v.untilCorrected()})
 	case v.Health != Healthy && r != nil:
 		v.addKubectl("To see the state of the pods", "get pods")
 	case v.isRestartStuck():
@@ -214,6 +212,14 @@ func (v *View) addNextStep() {
 			v.addNote(words.Sentence(watch.Message))
 		}
 	}
+}
+
+// untilCorrected says what happens to new versions while no release can start.
+func (v *View) untilCorrected() string {
+	if v.rollout != nil && v.State == v1alpha1.ReasonUnsupported { // The status does not say whether the workload is held.
+		return "Until then, a new version waits or rolls out unchecked."
+	}
+	return "Weir releases no new version until then."
 }
 
 // outlook says how a release or a rollback goes on by itself.
