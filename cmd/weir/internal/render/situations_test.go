@@ -77,9 +77,9 @@ func TestWhyDetails(t *testing.T) {
 	}
 }
 
-// TestWhyInManual checks that the manual shows the actual layout.
+// TestWhyInManual checks that the manual shows the actual output, for a Caddy with a wrong root.
 func TestWhyInManual(t *testing.T) {
-	out := situation(t, "rolled-back", false)
+	out := situation(t, "caddy", false)
 	if manual, err := os.ReadFile("../../../../docs/operate/plugin.md"); err != nil || !strings.Contains(string(manual), out+"```") {
 		t.Errorf("docs/operate/plugin.md lacks this output (%v):\n%s", err, out)
 	}
