@@ -179,7 +179,7 @@ func (v *View) details(event v1alpha1.ReleaseEvent, about string) []string {
 	}
 	lines := []string{v.releaseLine(event, v.now)}
 	fault := []string{words.Sentence(v.Headline), v.Detail}
-	if v.Impact != "" && event == v1alpha1.EventHeld { // No message follows when a rollback has ended.
+	if v.Impact != "" && event == v1alpha1.EventHeld { // In the message about a rollback, it would soon be out of date.
 		fault = append(fault, "Users: "+v.Impact)
 	}
 	if len(v.Actions) > 0 && v.Actions[0].Command == "" {
