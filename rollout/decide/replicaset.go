@@ -110,7 +110,7 @@ func (rs replicaSets) mayKeepOldCanary() bool {
 		return true
 	case RestartsCanary(rs.st) && (!RestartsCanary(rs.old) || rs.st.Canary.Revision != rs.old.Canary.Revision):
 		return true // The canary's pods have not been read yet.
-	case r.RestartDeferred, r.RestartSince != nil, !rs.stage.UnderWay() && !rs.fallback().isActive():
+	case r.RestartDeferred, r.RestartSince != nil, !rs.stage.UnderWay() && !rs.fallback().isActive() && rs.lastServer() == nil:
 		return false
 	}
 	return slices.ContainsFunc(rs.groups, func(g *podGroup) bool {
