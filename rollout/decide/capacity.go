@@ -50,7 +50,7 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback():
 		return o.canary.Hash
 	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
-	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0:
+	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0 && !o.sharedCallers:
 	case keepsShare, cause == v1alpha1.CauseSuperseded && o.mayBeFallback() && o.canCarry(o.available, v1alpha1.FullWeight):
 		return o.canary.Hash
 	}
