@@ -59,7 +59,7 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 
 // hasOutgrownFallback reports whether the canary serves beside an earlier one that has fewer pods.
 func (o *observation) hasOutgrownFallback() bool {
-	isBeside := o.fallback() == fallbackEarlier && !o.shielded && !o.takesPlaces()
+	isBeside := o.fallback() == fallbackEarlier && !o.pinsAll && !o.takesPlaces()
 	return isBeside && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
 }
 

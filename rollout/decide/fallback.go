@@ -89,6 +89,9 @@ func (d *draft) chooseFallback() string {
 	if !d.isStableDown() || d.stateful {
 		return ""
 	}
+	if d.stage == v1alpha1.StageRollingBack && d.st.Release.Cause == v1alpha1.CauseSuperseded && d.ownsCanary() && d.hasOutgrownFallback() {
+		return d.canary.Hash // Its pods have started since the push.
+	}
 	now := d.fallbackGroup()
 	if !now.isUp() {
 		if next := d.nextFallback(); next != nil {
