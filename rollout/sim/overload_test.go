@@ -9,14 +9,17 @@ import (
 const maxLoad = 2
 
 // load returns the requests of the busiest pod, as a multiple of what each gets while all replicas serve.
-// As in served, the pods of a deleted workload do not count.
+// As in served, the pods of a deleted workload do not count, and the additional pod of a restart stands in for a
+// missing one.
 func (env *environment) load() (most float64) {
 	sv, rs, all := env.services.live(), env.routes.live(), env.sets.live()
 	weight := 0.0
 	for i := range rs.n {
 		weight += float64(rs.list[i].weight) / float64(v1alpha1.FullWeight) / float64(rs.n)
 	}
-	serving := func(s *set) int32 { return share(s.ownerUID == env.target.live().uid, min(s.size, s.available)) }
+	serving := func(s *set) int32 {
+		return share(s.ownerUID == env.target.live().uid, min(s.size, s.available+share(env.hasSurge(s.hash), 1)))
+	}
 	perPod := func(pin hash, s *set, share float64) float64 {
 		pods := int32(0)
 		for i := range all.n {
@@ -82,7 +85,7 @@ func (env *environment) hasCapacityChanged(p *process) bool {
 			return true
 		}
 	}
-	return p.kept.target.replicas != env.target.live().replicas
+	return p.kept.target.replicas != env.target.live().replicas || env.hasLostSurge(p)
 }
 
 // canTakeOver reports whether a version has half of the workload's replicas available.

@@ -49,6 +49,8 @@ type process struct {
 	acted      bool
 	recordedAt time.Time
 	traffic    trafficReads
+	// surge is the version whose additional pod was available to the current decision, or zero.
+	surge hash
 	// lastListed is the highest ID of a ReplicaSet that a complete list has shown.
 	lastListed int32
 	// increasedSeq and increasedUID are the exposureSeq and the Rollout of the last weight increase.

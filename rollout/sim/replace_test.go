@@ -342,7 +342,7 @@ func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
 		return // It got no requests when Weir read the Service.
 	}
 	late := p.Clock().Sub(ro.CreationTimestamp.Time) >= ro.Spec.ProgressDeadline.Or(10*time.Minute)
-	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && s.available > 0 }) && !env.exemptIf(late, leftoversCleared) {
+	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && (s.available > 0 || s.hash == p.surge) }) && !env.exemptIf(late, leftoversCleared) {
 		env.violate("O1", "a new Rollout deletes %s, which has the only pods", c.hash)
 	}
 }

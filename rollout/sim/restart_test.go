@@ -184,6 +184,9 @@ func (env *environment) checkEviction(p *process, in *decide.Input, d *decide.De
 
 // havePodsChanged reports whether pods have changed between a decision and its effect. An eviction makes one change itself.
 func (env *environment) havePodsChanged(p *process, e *decide.Effect) bool {
+	if env.hasLostSurge(p) {
+		return true
+	}
 	if e.Kind == decide.EffectEvict {
 		return p.View[kindSets] < env.sets.Head()-1
 	}

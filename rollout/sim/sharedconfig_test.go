@@ -61,12 +61,16 @@ func (env *environment) configurePods() {
 // observeConfig adds the time of the push and the progress of a restart to the input.
 func (p *process) observeConfig(in *decide.Input) {
 	env, c, st := p.env, &p.env.config, &in.Rollout.Status
+	p.surge = hash{}
 	if p.observeVariants(in); !env.cfg.SharesConfig && !env.cfg.Variants || !in.Fresh {
 		return
 	}
 	all, r := env.sets.at(p.View[kindSets]), &in.Restart
 	stable, canary := all.find(hashNamed(st.Stable.Revision)), all.find(hashNamed(st.Canary.Revision))
 	*r = decide.Restart{Surge: c.surge, SurgeAvailable: env.hasSurge(hashNamed(c.surge))}
+	if r.SurgeAvailable {
+		p.surge = hashNamed(c.surge)
+	}
 	if t := hashNamed(c.surge).template; c.surge != "" && env.pruned[t] {
 		r.SurgeFailure = "ConfigMap " + configName(t) + " not found"
 	}
@@ -93,6 +97,11 @@ func (p *process) observeConfig(in *decide.Input) {
 // hasSurge reports whether a restart has an additional pod of a version available.
 func (env *environment) hasSurge(h hash) bool {
 	return env.config.surge != "" && hashNamed(env.config.surge) == h && !env.pruned[h.template] && env.quality[h.template] != stuck
+}
+
+// hasLostSurge reports whether the additional pod that p saw available no longer is.
+func (env *environment) hasLostSurge(p *process) bool {
+	return p.surge != hash{} && !env.hasSurge(p.surge)
 }
 
 // noteConfigRead remembers the push on which a status update rests.
