@@ -85,9 +85,10 @@ func (env *environment) CheckRest() {
 		env.checkGone()
 		return
 	}
-	if env.cfg.Prunes && !env.resettling {
-		// ConfigMaps are not watched, so trigger a reconcile. If one was restored, the release may
-		// continue for hours.
+	pollsSurge := env.config.surge != "" && !env.leader.decision.PollAt.IsZero()
+	if (env.cfg.Prunes || pollsSurge) && !env.resettling {
+		// ConfigMaps and the additional pod of a restart are not watched, so trigger a reconcile. If a
+		// ConfigMap was restored, the release may continue for hours.
 		env.resettling = true
 		env.leader.WakeLive()
 		env.Settle(env)
