@@ -124,6 +124,7 @@ var (
 // A write overloads pods.
 var (
 	podsChangedBeforeShift = limit(1500, "NoWriteOverloadsPods: pods or replicas changed before the write")
+	pinLostBeforeShrink    = limit(65, "NoWriteOverloadsPods: the Service lost its pin before a canary was scaled down")
 	shareForbidden         = limit(2000, "NoWriteOverloadsPods: a step, an edit, a hold or an approval takes the canary's share")
 	handoverInterrupted    = limit(500, "NoWriteOverloadsPods: a push has interrupted the handover")
 	podsLostInRollback     = limit(500, "NoWriteOverloadsPods: stable has lost its pods since the rollback was decided")

@@ -53,6 +53,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
 	case e.Kind == decide.EffectScaleCanary && isLimited && env.exempt(shareForbidden):
 	case e.Kind == decide.EffectPin && env.ledger.stripped && env.exempt(shareForbidden):
+	case env.followsLostPin(p, e, decide.EffectScaleCanary) && env.exempt(pinLostBeforeShrink):
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
 	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
 	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.hadStablePods && env.exempt(podsLostInRollback):

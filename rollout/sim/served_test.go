@@ -74,11 +74,11 @@ func (env *environment) evictsAfterLostPin(p *process, e *decide.Effect) bool {
 	return e.Kind == decide.EffectEvict && env.services.at(p.View[kindServices]).user.pin != env.services.live().user.pin
 }
 
-// deletesAfterLostPin reports whether e deletes a canary that the user's Service did not select when p read it, and
-// the Service has lost its pin since.
-func (env *environment) deletesAfterLostPin(p *process, e *decide.Effect) bool {
+// followsLostPin reports whether e is of the given kind, for a canary that the user's Service did not select when p
+// read it, and the Service has lost its pin since.
+func (env *environment) followsLostPin(p *process, e *decide.Effect, kind decide.EffectKind) bool {
 	read := env.services.at(p.View[kindServices]).user.pin
-	return e.Kind == decide.EffectDeleteCanary && !read.selectsAll() && read != hashNamed(e.Revision) && env.services.live().user.pin == hash{}
+	return e.Kind == kind && !read.selectsAll() && read != hashNamed(e.Revision) && env.services.live().user.pin == hash{}
 }
 
 // clearsLeftovers reports whether e removes what a former Rollout has left. A canary that is older than the first
@@ -117,7 +117,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
 	case env.clearsLeftovers(e) && env.exempt(leftoversCleared):
-	case env.deletesAfterLostPin(p, e) && env.exempt(pinLostBeforeDelete):
+	case env.followsLostPin(p, e, decide.EffectDeleteCanary) && env.exempt(pinLostBeforeDelete):
 	case env.stale(p) && e.Kind == decide.EffectEvict && env.exempt(lateEviction):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
 	case e.Kind == decide.EffectSetWeight && e.Raise && l.backendDeleted && env.exempt(backendDeleted):
