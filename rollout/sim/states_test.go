@@ -29,6 +29,7 @@ func (env *environment) afterWrite(p *process, e *decide.Effect) {
 			l.latePin = env.services.Head()
 		}
 	case decide.EffectUnpin:
+		l.stripped = l.stripped || p != env.leader && env.stage().GoesUp() // The leader may have read the pin before.
 		l.leaked = l.leaked || env.canaryOfWeir() != nil && env.stage() == v1alpha1.StageRollingBack && p.kept.sets.find(env.canaryOfWeir().hash) == nil
 	case decide.EffectPause:
 		l.keptPaused = l.keptPaused || !env.rollout.live().exists
