@@ -18,7 +18,7 @@ func (d *decider) ensureClear() bool {
 		return false
 	}
 	if d.lastServer() != nil {
-		return d.strategy.discard(discardHandover)
+		return d.strategy.discard(discardHandover) && d.ensure(goal{followed: []change{routeWeights}})
 	}
 	return d.clear()
 }

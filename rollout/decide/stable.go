@@ -3,6 +3,7 @@ package decide
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -13,7 +14,10 @@ import (
 const RestoreTime = 5 * time.Minute
 
 // awaitsNewStable is the wait message after stable has changed, which changes revision names.
-const awaitsNewStable = "a fresh read, because the stable version has changed"
+const (
+	awaitsNewStable    = "a fresh read, because the stable version has changed"
+	awaitsRestoredPods = "the restored pods of the stable version to start"
+)
 
 // awaitRestored reports whether a release may start. After a restore, the stable pods get time to start
 // first, because the canary would otherwise become the fallback.
@@ -23,7 +27,18 @@ func (d *decider) awaitRestored() bool {
 		return true
 	}
 	d.keepServicesOnStable()
-	return d.await(WaitFirst, "the restored pods of the stable version to start")
+	return d.await(WaitFirst, awaitsRestoredPods)
+}
+
+// awaitTakeover reports whether restored routes may leave their canary. It keeps its share while stable is starting.
+func (d *decider) awaitTakeover() bool {
+	isNeeded := func(g *podGroup) bool { return g.serves() && d.stablePods() == 0 || d.isStableTooSmall(g) }
+	mayStart := d.in.Route.exposes() && d.st.Release.Number == 0 && d.in.Config.StableTrouble == ""
+	if !mayStart || !slices.ContainsFunc(d.canaries(), isNeeded) || d.awaitTime(d.in.Target.Created.Add(RestoreTime)) {
+		return true
+	}
+	d.ensureFinalizer()
+	return d.await(WaitFirst, awaitsRestoredPods)
 }
 
 // acceptAsStable records s as stable without a release. Unless s is the first, it adds a history entry.
