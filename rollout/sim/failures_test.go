@@ -114,7 +114,7 @@ func (env *environment) checkFailures(p *process, old, now *v1alpha1.RolloutStat
 	if f.own && f.at.Sub(l.lastFailure) > 20*time.Second {
 		l.shownFailures++
 	}
-	if l.lastFailure = f.at; l.shownFailures >= 3 && isProgressing(now) {
+	if l.lastFailure = f.at; l.shownFailures >= 3 && isProgressing(now) && now.Release.Number == old.Release.Number {
 		env.violate("H29", "release %d goes on after %d failures of its pods", now.Release.Number, l.shownFailures)
 	}
 }

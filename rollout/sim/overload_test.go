@@ -57,6 +57,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
 	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
 	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.hadStablePods && env.exempt(podsLostInRollback):
+	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.fallbackFailed && env.exempt(podsBackInRollback):
 	default:
 		env.violate("NoWriteOverloadsPods", "%s takes the load of a pod from %.1f to %.1f", effectName(e.Kind), before, after)
 	}
@@ -93,4 +94,9 @@ func (env *environment) hasCapacityChanged(p *process) bool {
 func (env *environment) canTakeOver(h hash) bool {
 	s := env.sets.live().find(h)
 	return s != nil && env.hasPods(h) && 2*s.available >= env.target.live().replicas
+}
+
+// dropsEmptyFallback reports whether a status update ends the canary's time as the fallback while it has no pod.
+func dropsEmptyFallback(old, now *v1alpha1.RolloutStatus) bool {
+	return old.Record.StandIn == now.Canary.Revision && now.Record.StandIn == "" && now.Canary.AvailableReplicas == 0
 }

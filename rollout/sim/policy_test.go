@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -24,7 +25,12 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 	free := now.Release.Revert || env.isWayBack(hashNamed(now.Canary.Revision).template, old) || env.wasRequested(v1alpha1.ActionExpedite, now)
 	if now.Release.Number != old.Release.Number {
 		env.checkTurn(p, old, now)
-		old = &v1alpha1.RolloutStatus{Release: v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing}, Canary: now.Canary, Record: v1alpha1.Record{StandIn: old.Record.StandIn}}
+		standIn := old.Record.StandIn
+		isShared := !env.pinsService() || env.cfg.OtherCallers == v1alpha1.OtherCallersShared
+		if isShared && old.Release.StableDownSince != nil && stageOf(old) == v1alpha1.StageRollingBack && !old.Record.Unmet {
+			standIn = cmp.Or(standIn, old.Canary.Revision) // It has all requests already, and may become the fallback in this update.
+		}
+		old = &v1alpha1.RolloutStatus{Release: v1alpha1.ReleaseStatus{Stage: v1alpha1.StageProgressing}, Canary: now.Canary, Record: v1alpha1.Record{StandIn: standIn}}
 	}
 	newRules := now.Record.DesiredExtras != "" && now.Record.DesiredExtras != old.Record.DesiredExtras
 	grows := now.Record.DesiredWeight > old.Record.DesiredWeight || newRules && old.Record.DesiredWeight < v1alpha1.FullWeight

@@ -189,6 +189,7 @@ func TestFailedRenameSeeds(t *testing.T) {
 	for _, seed := range []uint64{
 		1, 99, 272, 934, 1512, 1799, 2012, 2490, 2814, 2964, 3781, 103375, 104460, 2110408956, 2905496150, 2905514794,
 		673486957, 673543177, 3849775110, 3849813014, 3849832478, 3849863338, 270504499, 270510639, 270512101, 270516489,
+		8523, 17061, 70467, 79870, 81114,
 	} {
 		if env := configs(renamesConfig).run(seed, None, nil, true); len(env.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, env.Violations[0])

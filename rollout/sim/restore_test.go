@@ -52,6 +52,12 @@ func (env *environment) finishRestore() bool {
 	return missing
 }
 
+// wasLeftUnpinned reports whether a former Rollout has left the user's Service open to the canary of the first release.
+func (env *environment) wasLeftUnpinned(p *process, first *v1alpha1.RolloutStatus) bool {
+	pin := env.services.live().user.pin
+	return pin == both || pin.selectsAll() && p.kept.sets.find(hashNamed(first.Canary.Revision)) != nil
+}
+
 // replaceTarget replaces the Deployment with its manifest from Git, which drops Weir's changes. On
 // clusters without mutating policies, the manifest sets spec.paused.
 func (env *environment) replaceTarget(to template) {

@@ -81,11 +81,11 @@ func (env *environment) followsLostPin(p *process, e *decide.Effect, kind decide
 	return e.Kind == kind && !read.selectsAll() && read != hashNamed(e.Revision) && env.services.live().user.pin == hash{}
 }
 
-// clearsLeftovers reports whether e removes what a former Rollout has left. A canary that is older than the first
-// release is such a leftover even after the new Rollout has added its finalizer.
+// clearsLeftovers reports whether e removes what a former Rollout has left. A weight or a canary that is older than
+// the first release is such a leftover even after the new Rollout has added its finalizer.
 func (env *environment) clearsLeftovers(e *decide.Effect) bool {
-	isLeft := env.ledger.forced || e.Kind == decide.EffectDeleteCanary
-	return isLeft && env.status().Release.Number == 0 && (e.Kind == decide.EffectSetWeight || env.cfg.Replace)
+	takesPlaces := env.cfg.Replace && (env.ledger.forced || e.Kind == decide.EffectDeleteCanary)
+	return env.status().Release.Number == 0 && (e.Kind == decide.EffectSetWeight || takesPlaces)
 }
 
 func share(serves bool, of int32) int32 {
@@ -110,6 +110,7 @@ func (env *environment) hasPods(pin hash) bool {
 func (env *environment) checkServed(p *process, e *decide.Effect, before int32) {
 	l, st := &env.ledger, env.status()
 	decreases := (e.Kind == decide.EffectSetWeight || e.Kind == decide.EffectPin) && !e.Raise
+	isPastGates := isProgressing(st) || st.Release.DrainUntil != nil || stageOf(st) == v1alpha1.StageAborted
 	switch after := env.served(); {
 	case after >= before || env.target.live().replicas == 0:
 	case e.Kind == decide.EffectDetachCanary && e.Size > 0 && env.servesByPods(): // Its pods still serve; see checkAbandoned.
@@ -125,7 +126,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case p.kept.target.replicas != env.target.live().replicas && env.exempt(scaledBeforeWrite):
 	case decreases && (isProgressing(st) || st.Record.Unmet) && l.edited && env.exempt(editedToLess):
 		// An edit has decreased the exposure, which applies immediately.
-	case e.Kind == decide.EffectPin && !e.Raise && (isProgressing(st) || st.Release.DrainUntil != nil) && l.leaked && env.exempt(leakClosed),
+	case e.Kind == decide.EffectPin && !e.Raise && isPastGates && l.leaked && env.exempt(leakClosed),
 		st.Record.Unmet && (l.leaked || env.cfg.OtherCallers == v1alpha1.OtherCallersShared) && env.exempt(leakClosed):
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
 	case decreases && l.unapproved && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):

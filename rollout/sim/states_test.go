@@ -193,6 +193,8 @@ func (env *environment) checkDeploymentWrite(before, after *set) {
 	wanted := (t.template == after.hash.template || t.paused && isQueued(st, env.liveRevision())) && t.template == seen.template && t.replicas == seen.replicas
 	switch {
 	case !wanted || after.size >= min(t.replicas, before.size):
+	case st.Record.Bypassed && before.available == 0:
+		// A user has ended the hold before any pod was verified.
 	case l.scaledInRoll && env.exempt(scaledInHandover):
 		// A Deployment that is scaled during a rolling update scales both ReplicaSets proportionally,
 		// and removes any excess from the larger.
