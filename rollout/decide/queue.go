@@ -59,7 +59,8 @@ func (o *observation) superseded(known bool) ending {
 	const pushed = "a newer version was pushed"
 	if o.queued() == "" {
 		mayHaveFailed := slices.ContainsFunc(o.st.History, func(h v1alpha1.HistoryEntry) bool { return isFailure(h.Cause) || h.Held })
-		needsKind := mayHaveFailed || o.hasBeenHeld() || o.isStableTooSmall(o.canary) || o.hasOutgrownFallback()
+		mayNeedCanary := o.stable.serves() && !o.canCarry(o.stablePods(), v1alpha1.FullWeight) // The caches may lack its pods.
+		needsKind := mayHaveFailed || o.hasBeenHeld() || mayNeedCanary || o.hasOutgrownFallback()
 		return ending{cause: v1alpha1.CauseSuperseded, message: pushed, live: known || needsKind || o.in.Fleet.IsFull}
 	}
 	if why := o.whyNotQueue(); why != "" {

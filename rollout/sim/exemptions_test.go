@@ -128,7 +128,7 @@ var (
 	shareForbidden         = limit(2000, "NoWriteOverloadsPods: a step, an edit, a hold or an approval takes the canary's share")
 	handoverInterrupted    = limit(500, "NoWriteOverloadsPods: a push has interrupted the handover")
 	podsLostInRollback     = limit(500, "NoWriteOverloadsPods: stable has lost its pods since the rollback was decided")
-	podsBackInRollback     = limit(65, "NoWriteOverloadsPods: a fallback regains its pods after it was given up for lacking them")
+	neededAfterEnd         = limit(65, "NoWriteOverloadsPods: pods have changed since Weir gave up a canary that stable could do without")
 	noRoomForBoth          = limit(3000, "NoWriteOverloadsPods: the versions compete for room")
 )
 

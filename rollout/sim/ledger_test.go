@@ -116,8 +116,9 @@ type ledger struct {
 	// unexposed is true if the version was allowed no requests at that time.
 	unexposed bool
 	// hadStablePods is true if half of the stable pods were available then, or Weir saw that many.
-	// fallbackFailed is true if the canary has since ceased to be the fallback, because it had no pod.
-	hadStablePods, fallbackFailed bool
+	hadStablePods bool
+	// spared is the canary that Weir last gave up, if stable could do without it in what Weir had read.
+	spared hash
 	// faltered is true if canary pods have failed on their own in this release.
 	faltered bool
 	// oldMayServe is true if the canary had no pod at some time in the adoption, so the old version may serve.
@@ -272,6 +273,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	env.checkPolicy(p, old, now)
 	env.checkWaits(old, now)
 	env.checkTrafficEdit(p, old, now)
+	env.noteSpared(p, old, now)
 	env.checkGatesBehind(p, old, now)
 	env.checkStableDown(p, old, now)
 	env.noteStep(old, now)
@@ -309,7 +311,6 @@ func (env *environment) noteStep(old, now *v1alpha1.RolloutStatus) {
 		l.edited = true
 	}
 	l.leaked = l.leaked || old.Record.StandIn != ""
-	l.fallbackFailed = stageOf(now) == v1alpha1.StageRollingBack && (l.fallbackFailed || dropsEmptyFallback(old, now))
 	l.verified = l.verified || now.Release.VerifiedAt != nil && (now.Record.DesiredWeight > 0 || now.Record.DesiredExtras != "")
 	for _, g := range approvals(env.gatesOf(now)) {
 		if _, ok := l.asked[g.Name]; !ok && g.Timeout != "" {

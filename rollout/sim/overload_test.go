@@ -57,7 +57,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):
 	case stageOf(st) == v1alpha1.StageAdopting && env.ledger.changedInRoll && env.exempt(handoverInterrupted):
 	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.hadStablePods && env.exempt(podsLostInRollback):
-	case stageOf(st) == v1alpha1.StageRollingBack && env.ledger.fallbackFailed && env.exempt(podsBackInRollback):
+	case p.kept.sets.find(env.ledger.spared) != nil && env.exempt(neededAfterEnd):
 	default:
 		env.violate("NoWriteOverloadsPods", "%s takes the load of a pod from %.1f to %.1f", effectName(e.Kind), before, after)
 	}
@@ -96,7 +96,19 @@ func (env *environment) canTakeOver(h hash) bool {
 	return s != nil && env.hasPods(h) && 2*s.available >= env.target.live().replicas
 }
 
-// dropsEmptyFallback reports whether a status update ends the canary's time as the fallback while it has no pod.
-func dropsEmptyFallback(old, now *v1alpha1.RolloutStatus) bool {
-	return old.Record.StandIn == now.Canary.Revision && now.Record.StandIn == "" && now.Canary.AvailableReplicas == 0
+// noteSpared remembers the canary that a status update gives up, by ending its release or its time as the fallback.
+func (env *environment) noteSpared(p *process, old, now *v1alpha1.RolloutStatus) {
+	l, revision := &env.ledger, old.Record.StandIn
+	if revision == "" && stageOf(old).GoesUp() && stageOf(now) == v1alpha1.StageRollingBack {
+		revision = old.Canary.Revision
+	}
+	if revision != "" && revision != now.Record.StandIn {
+		canary, stable := p.kept.sets.find(hashNamed(revision)), p.kept.sets.find(hashNamed(old.Stable.Revision))
+		if l.spared = (hash{}); canary != nil && stable != nil && (canary.available <= stable.available || 2*stable.available >= p.kept.target.replicas) {
+			l.spared = canary.hash
+		}
+	}
+	if l.spared == hashNamed(now.Record.StandIn) || stageOf(now).GoesUp() && l.spared == hashNamed(now.Canary.Revision) {
+		l.spared = hash{}
+	}
 }

@@ -49,7 +49,7 @@ func TestFailedSeedsOfHarm(t *testing.T) {
 
 // TestFailedSeedsOfAccept is TestFailedSeeds for the schedules with users who accept what holds a release.
 func TestFailedSeedsOfAccept(t *testing.T) {
-	replaySeeds(t, map[string]configs{"Accept": acceptConfig}, 270402255, 270512965)
+	replaySeeds(t, map[string]configs{"Accept": acceptConfig}, 270402255, 270512965, 6123, 7848, 33224, 38488)
 }
 
 // replaySeeds runs each seed with each kind of schedules.

@@ -143,7 +143,7 @@ func (env *environment) checkBackends() {
 	rs := env.routes.live()
 	switch {
 	case !env.anyWeight() && !slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.served > 0 }):
-	case (env.replaced(env.status()) || l.recreated && env.status().Release.Number == 0) && env.mayLag() && env.exempt(workloadReplaced):
+	case (env.replaced(env.status()) || l.recreated && env.status().Record.ReleaseSeq == 0) && env.mayLag() && env.exempt(workloadReplaced):
 	case l.backendDeleted && env.mayLag() && env.exempt(backendDeleted):
 	case env.hasLostRoutes() && env.mayLag() && env.exempt(routesOfLostRelease):
 	case !canary.exists:
