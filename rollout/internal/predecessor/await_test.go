@@ -175,6 +175,7 @@ func TestAwait(t *testing.T) {
 		{"reverted by hand", refs + "api:v2@b 5m api:v1@b 5m web:v2@b 5m", "Abandoned"},
 		{"reverted after its promotion", refs + "api:v2@b promote:api api:v1@c promote:api web:v2@b", "Abandoned"},
 		{"commit that reverts only the predecessor", refs + "api:v2@b web:v2@b 5m api:v1@c web:v2@c 5m", "Abandoned"},
+		{"such a revert after a return to the commit", refs + "api:v2@b web:v2@b api:v2@x api:v2@b 5m api:v1@c web:v2@c 5m", "Abandoned"},
 		{"commit after such a revert", refs + "api:v2@b web:v2@b 5m api:v1@c web:v2@c api:v1@d web:v2@d 5m", "Abandoned"},
 		{"fix after such a revert", refs + "api:v2@b web:v2@b 5m api:v1@c web:v2@c api:v3@d web:v2@d promote:api 5m", ""},
 		{"next change of a running release", refs + "api:v2@b promote:api web:v2@b begin api:v3@c", ""},

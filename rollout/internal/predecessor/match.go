@@ -73,9 +73,10 @@ func takesBack(pushes []v1alpha1.Push, changeRef string) bool {
 	if changeRef == "" || i <= 0 || !pushes[i].Withdrawn || pushes[i].VersionHash == version {
 		return false
 	}
-	// The template may also have come just before its annotation.
+	// The template may also have come just before its annotation, and users may have gone back to that commit.
 	isOlder := func(p v1alpha1.Push) bool { return p.VersionHash == pushes[i].VersionHash && hasOwnRef(pushes, p) }
-	return (i+1 == len(pushes) || !isOlder(pushes[i+1])) &&
+	isSame := func(p v1alpha1.Push) bool { return p.VersionHash == pushes[i].VersionHash && p.ChangeRef == changeRef }
+	return (i+1 == len(pushes) || !isOlder(pushes[i+1]) || slices.ContainsFunc(pushes[i+1:], isSame)) &&
 		slices.ContainsFunc(pushes[i:], func(p v1alpha1.Push) bool { return p.VersionHash == version && isPromoted(p) && !p.Withdrawn })
 }
 
