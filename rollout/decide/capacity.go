@@ -43,7 +43,7 @@ func (o *observation) isCanaryTooSmall() bool {
 // it no more.
 func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	r := &o.st.Record
-	keepsShare := !o.shielded || r.DesiredWeight == v1alpha1.FullWeight
+	keepsShare := !o.pinsAll || r.DesiredWeight == v1alpha1.FullWeight
 	switch {
 	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
 		return ""
@@ -57,10 +57,10 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	return r.StandIn
 }
 
-// hasOutgrownFallback reports whether the canary serves beside an earlier one that has fewer pods.
+// hasOutgrownFallback reports whether the canary may serve in place of an earlier one that has fewer pods.
 func (o *observation) hasOutgrownFallback() bool {
-	isBeside := o.fallback() == fallbackEarlier && !o.pinsAll && !o.takesPlaces()
-	return isBeside && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
+	hasEarlier := o.fallback() == fallbackEarlier && !o.takesPlaces()
+	return hasEarlier && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
 }
 
 // isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.
