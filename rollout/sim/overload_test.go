@@ -52,6 +52,7 @@ func (env *environment) checkLoad(p *process, e *decide.Effect, served int32, be
 	case (env.stale(p) || env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeShift):
 	case (env.ledger.edited || st.Record.Lowered || st.Record.Unmet) && env.exempt(shareForbidden):
 	case e.Kind == decide.EffectScaleCanary && isLimited && env.exempt(shareForbidden):
+	case e.Kind == decide.EffectPin && cause != "" && (env.ledger.confined || env.ledger.unapproved) && env.exempt(shareForbidden):
 	case e.Kind == decide.EffectPin && env.ledger.stripped && env.exempt(shareForbidden):
 	case env.followsLostPin(p, e, decide.EffectScaleCanary) && env.exempt(pinLostBeforeShrink):
 	case (env.cfg.Replace || env.cfg.Quota > 0) && env.exempt(noRoomForBoth):

@@ -128,12 +128,20 @@ func (m *Member) isLeftOver(l *link, v Version) bool {
 	}
 	first, stable := m.pushes[m.firstPush(v)], l.report().stable()
 	if i := slices.IndexFunc(l.to.pushes, func(p push) bool { return p.Manifest == first.Manifest }); i > 0 {
+		if between := l.to.pushes[i-1]; i > 1 && between.Version != v && !l.to.hasSeen(between.Version) {
+			i--
+		}
 		if before := l.to.pushes[i-1]; before.Version == v && !l.to.sharesRef(before.Manifest) {
 			return false // What has failed came with an earlier commit.
 		}
 	}
 	return first.Ref != "" && slices.Contains(m.waited, first.Manifest) && slices.Contains(l.to.failed, first.Manifest) &&
 		!l.to.has(Manifest{stable.Version, first.Ref}) && stable.at.Before(l.to.pushes[l.to.firstPush(v)].at)
+}
+
+// hasSeen reports whether Weir has updated the member's status while the template had a version.
+func (m *Member) hasSeen(v Version) bool {
+	return slices.ContainsFunc(m.reports, func(r report) bool { return r.template == v })
 }
 
 // firstPush returns the index of a version's first push, or -1.
@@ -164,6 +172,7 @@ func (v *View) whyUnsettled(m *Member, l *link, change Manifest) string {
 		promotion, m.unordered[change.Version] = r.stable().at, true // The predecessor may have skipped the version.
 	}
 	first := m.firstPush(v.manifest.Version)
+	hasRef := func(p push) bool { return change.Ref != "" && l.to.has(Manifest{p.Version, change.Ref}) }
 	switch {
 	case l.fault != "", r.rollout == nil:
 		return "cannot be read"
@@ -171,7 +180,7 @@ func (v *View) whyUnsettled(m *Member, l *link, change Manifest) string {
 		return "is degraded"
 	case r.stayedDegraded[v.manifest.Version] && l.to.keeps(v.manifest.Version) && isExact && !m.chain.sharesImages:
 		return "has not recovered from the change"
-	case r.hasNewVersion() && !isExact && !m.hasLaterPromotion(l, change.Version):
+	case r.hasNewVersion() && !isExact && !slices.ContainsFunc(r.promoted, hasRef) && !m.hasLaterPromotion(l, change.Version):
 		return "has a version that is not promoted"
 	case promotion.IsZero():
 		return "has not promoted the change"
