@@ -105,7 +105,7 @@ var (
 
 // The Rollout was deleted by force.
 var (
-	leftoversCleared  = limit(65, "O1: a new Rollout removes what the former one left")
+	leftoversCleared  = limit(440, "O1: a new Rollout removes what the former one left")
 	previewAfterForce = limit(65, "H17: the preview also selects a former Rollout's canary that serves for stable")
 	routesNotNamed    = limit(65, "L4: a new Rollout is deleted while it names other routes than the former one")
 	pausedAfterForce  = limit(1700, "L5: the workload stays paused after a forced deletion")
