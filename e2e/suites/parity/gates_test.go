@@ -142,7 +142,13 @@ func (p *play) beforeWrite(w parity.Write) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if w.Kind == parity.Deployment && !w.Delete {
-		p.pushed[p.released(p.applied(w.Manifest))] = true
+		v := p.released(p.applied(w.Manifest))
+		p.pushed[v] = true
+		// With another checksum, an aborted image is a version of its own.
+		isNew := !slices.ContainsFunc(deployments, func(m parity.Manifest) bool { return m.Content == w.Content })
+		for _, a := range p.aborted {
+			a.barred = a.barred && (!isNew || p.Versioned || a.version != v)
+		}
 	}
 	for _, v := range free {
 		p.images[v.image], p.configs[v.config] = true, true
