@@ -42,7 +42,9 @@ func (env *environment) checkBlame(s *reconciler, old, now *v1alpha1.CassandraRo
 		case was != nil:
 		case env.owner.Live().Spec.Paused:
 			env.Violate("K23", "%s is rolled back during a pause", env.podName(node))
-		case env.majors[p.template] > env.majors[templateNamed(is.Revision)]:
+		case env.majors[p.template] <= env.majors[templateNamed(is.Revision)]:
+		case env.cfg.Untagged && env.nodes[node].running == unresponsive && env.nodes[node].unreachable && env.exempt(unknownMajor):
+		default:
 			env.Violate("K23", "%s returns to an older major version without a user", env.podName(node))
 		}
 	}

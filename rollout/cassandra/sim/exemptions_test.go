@@ -17,6 +17,7 @@ const (
 	borrowed     = "currentRevision: Weir has set it for another pod"
 	pushedAgain  = "currentRevision: a user has pushed it again"
 	overwritten  = "currentRevision: the controller has overwritten the correction"
+	stalePods    = "currentRevision: the controller has advanced it by pods that are gone"
 
 	// K7: a push holds the StatefulSet between two pods of an update, so the node gets the template that it last ran.
 	pushedBetweenPods = "a push returns a restarting node to the failed template that it ran"
@@ -48,6 +49,9 @@ const (
 
 	// K20: a lost volume blocks the release until a user acts, even a superseded one, which counts no crashes.
 	crashesWhileBlocked = "a node keeps crashing while a lost volume blocks the release"
+
+	// K23: neither the image tag nor the node tells the major version. The manual lists this as a limit.
+	unknownMajor = "a node without a version tag has not answered since its update"
 
 	// L1: the release may rest, because it waits for something that only a user can change.
 	restRegion   = "at rest: a region is unreachable"
@@ -114,6 +118,8 @@ var limits = simtest.Limits{
 	failedStarts:         100,
 	crashedWhileOutdated: 100,
 	crashesWhileBlocked:  100,
+	stalePods:            100,
+	unknownMajor:         100,
 }
 
 // exempt counts an exemption and returns true, or returns false if name is empty.

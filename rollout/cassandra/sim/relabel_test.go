@@ -24,7 +24,7 @@ func TestRelabelSchedules(t *testing.T) {
 
 // TestFailedRelabelSeeds runs schedules that have failed before.
 func TestFailedRelabelSeeds(t *testing.T) {
-	for _, seed := range []uint64{2550008851, 2849204523, 270501095} {
+	for _, seed := range []uint64{2550008851, 2849204523, 270501095, 15395, 22127} {
 		if result, env := runWith(seed, None, true, true); len(result.Violations) > 0 {
 			t.Errorf("%s\nseed %d: %s", env.Logged(), seed, result.Violations[0])
 		}

@@ -92,6 +92,8 @@ func (env *environment) changedRevision(i int, seen *set, t template) {
 		env.openWindow(i, scaledToZero)
 	case t == seen.current && seen.rv < until && until != math.MaxInt32:
 		env.openWindow(i, overwritten)
+	case t != seen.current && env.controller.pods != env.pods.Head():
+		env.openWindow(i, stalePods)
 	}
 }
 
