@@ -28,6 +28,7 @@ func TestRestartSchedules(t *testing.T) { configs(restartConfig).check(t, 10000,
 func restartLimits() simtest.Limits {
 	all := fleetLimits()
 	all[string(onlyPodRestarts)], all[string(lateEviction)] = 50_000, 2_200
+	all[string(podsChangedBeforeWrite)] = 18_000 // Each eviction is one more write that a change of pods can precede.
 	return all
 }
 
