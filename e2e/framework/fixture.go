@@ -96,10 +96,13 @@ func (f *Fixture) AwaitObserved() *v1alpha1.Rollout {
 func (f *Fixture) Push(version string, env map[string]string) {
 	f.T.Helper()
 	if env["ERROR_RATE"] != "" {
-		*f.faulty = append(*f.faulty, version)
+		f.MarkFaulty(version)
 	}
 	f.Must(f.Release(f.T.Context(), version, env))
 }
+
+// MarkFaulty records that a version is meant to return errors, so that these do not prevent a rerun.
+func (f *Fixture) MarkFaulty(version string) { *f.faulty = append(*f.faulty, version) }
 
 // Await waits for a version of the Rollout that meets a condition, beginning with the current one.
 // The condition must depend only on the Rollout. For a state that may be over already, use Follow.

@@ -97,7 +97,7 @@ func (f *Fixture) YAML(object client.Object) string {
 // SetVersion changes the version in the manifest.
 func (s *StatefulSet) SetVersion(version string, env map[string]string) {
 	if env["ERROR_RATE"] != "" {
-		*s.faulty = append(*s.faulty, version)
+		s.MarkFaulty(version)
 	}
 	all := maps.Clone(s.Env)
 	maps.Copy(all, env)

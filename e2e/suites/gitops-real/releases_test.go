@@ -30,6 +30,7 @@ func TestRecipes(t *testing.T) {
 				r.commit()
 			}
 
+			r.MarkFaulty("bad")
 			push(framework.BadImage, "bad")
 			r.Await("the rollback", framework.RolledBack(1))
 			tool.rolledBack()
