@@ -128,8 +128,9 @@ func (m *Member) isLeftOver(l *link, v Version) bool {
 	}
 	first, stable := m.pushes[m.firstPush(v)], l.report().stable()
 	if i := slices.IndexFunc(l.to.pushes, func(p push) bool { return p.Manifest == first.Manifest }); i > 0 {
-		if between := l.to.pushes[i-1]; i > 1 && between.Version != v && !l.to.hasSeen(between.Version) {
-			i--
+		isSeen := func(r report) bool { return r.template == l.to.pushes[i-1].Version }
+		if i > 1 && l.to.pushes[i-1].Version != v && !slices.ContainsFunc(l.to.reports, isSeen) {
+			i-- // Weir never saw the push in between.
 		}
 		if before := l.to.pushes[i-1]; before.Version == v && !l.to.sharesRef(before.Manifest) {
 			return false // What has failed came with an earlier commit.
@@ -137,11 +138,6 @@ func (m *Member) isLeftOver(l *link, v Version) bool {
 	}
 	return first.Ref != "" && slices.Contains(m.waited, first.Manifest) && slices.Contains(l.to.failed, first.Manifest) &&
 		!l.to.has(Manifest{stable.Version, first.Ref}) && stable.at.Before(l.to.pushes[l.to.firstPush(v)].at)
-}
-
-// hasSeen reports whether Weir has updated the member's status while the template had a version.
-func (m *Member) hasSeen(v Version) bool {
-	return slices.ContainsFunc(m.reports, func(r report) bool { return r.template == v })
 }
 
 // firstPush returns the index of a version's first push, or -1.
