@@ -340,11 +340,6 @@ func TestCountersRememberYoungPods(t *testing.T) {
 // TestCountersCost measures the heap, so it must not run in parallel.
 func TestCountersCost(t *testing.T) {
 	const minutes = 25
-	c := newCountersRelease(1, 50, countersAt(300, 1, "application_component_#_operations_total", "some_outcome")...)
-	c.scale(50)
-	if v := c.step(t, minutes*time.Minute-time.Minute); !strings.Contains(v.Message, "300 compared") || c.queries > minutes {
-		t.Errorf("got %q with %d queries in %d minutes", v.Message, c.queries, minutes)
-	}
 	heap := func() float64 {
 		var stats runtime.MemStats
 		runtime.GC()
@@ -352,10 +347,21 @@ func TestCountersCost(t *testing.T) {
 		runtime.ReadMemStats(&stats)
 		return float64(stats.HeapAlloc) / (1 << 20)
 	}
-	with := heap()
-	c.evaluator = nil
-	size := with - heap()
-	if t.Logf("%.3f MiB, %d queries", size, c.queries); size > 0.3 || size < 0.1 {
+	// What earlier tests have left may be freed during a measurement, so the median counts.
+	sizes := make([]float64, 5)
+	for i := range sizes {
+		c := newCountersRelease(1, 50, countersAt(300, 1, "application_component_#_operations_total", "some_outcome")...)
+		c.scale(50)
+		if v := c.step(t, minutes*time.Minute-time.Minute); !strings.Contains(v.Message, "300 compared") || c.queries > minutes {
+			t.Fatalf("got %q with %d queries in %d minutes", v.Message, c.queries, minutes)
+		}
+		with := heap()
+		c.evaluator = nil
+		sizes[i] = with - heap()
+		t.Logf("%.3f MiB, %d queries", sizes[i], c.queries)
+	}
+	slices.Sort(sizes)
+	if size := sizes[len(sizes)/2]; size > 0.3 || size < 0.1 {
 		t.Errorf("a release holds %.3f MiB, want 0.1 to 0.3", size)
 	}
 }
