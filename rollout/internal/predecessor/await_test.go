@@ -205,6 +205,8 @@ func TestAwait(t *testing.T) {
 		{"revert to a skipped version", remote + "api:v2 promote:api api:v3 promote:api web:v3 promote:web api:v2 web:v2", ""},
 		{"the same after an attempt to fix it", remote + "api:v2 promote:api api:v3 promote:api web:v3 promote:web api:v3+c api:v2 web:v2", ""},
 		{"revert of a later change", plain + "api:v2 web:v7 5m promote:api api:v3 5m api:v2 1m", ""},
+		{"half of a revert, then a later change", plain + "api:v2 web:v2 promote:api 1h api:v1 promote:api 1h api:v3 5m api:v1 1m", "Abandoned"},
+		{"own push after a revert, then a later change", plain + "api:v2 promote:api api:v1 2m web:v2 promote:api 1h api:v3 5m api:v1 1m", ""},
 		{"revert of the shared configuration", remote + "api:v2 web:v2 promote:api api:v2+c web:v2+c 5m api:v2 1m", "Abandoned"},
 		{"canceled revert of a degraded version", remote + "web:v2 api:v2 promote:api api:v1 api:v2 state:Degraded", "Degraded"},
 		{"canceled revert in the soak time", remote + "hold:1h web:v2 api:v2 promote:api api:v1 api:v2 5m", "Soaking"},

@@ -42,11 +42,12 @@ func (v *Version) match(e *Entry) match {
 		return m
 	}
 	reverted := pushes[i+1]
-	isRecent := !m.push.Time.Add(QuietTime).Before(v.Push.Time.Time)
+	isRecent := func(p v1alpha1.Push) bool { return !p.Time.Add(QuietTime).Before(v.Push.Time.Time) }
 	isLaterChange := reverted.Time.After(v.Push.Time.Add(QuietTime)) && slices.ContainsFunc(pushes[i+1:], func(p v1alpha1.Push) bool {
-		return p.VersionHash == m.push.VersionHash && m.fits(p) && v.cameWith(&m, p)
+		undoesChange := p.Revert && isRecent(p) && !m.isNewRef
+		return p.VersionHash == m.push.VersionHash && m.fits(p) && v.cameWith(&m, p) && !undoesChange
 	})
-	m.isReverted = m.isReverted || m.fits(reverted) && (m.isNewRef || isRecent) && !isLaterChange
+	m.isReverted = m.isReverted || m.fits(reverted) && (m.isNewRef || isRecent(*m.push)) && !isLaterChange
 	left := lastPromoted(pushes[i+1:]).ImagesHash
 	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && left != "" && left == v.stable().ImagesHash
 	return m
