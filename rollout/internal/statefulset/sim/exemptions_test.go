@@ -46,6 +46,8 @@ const (
 
 	// L1: a relabeled pod keeps its label until the user lowers the partition.
 	abandoned = "a user ends a rollback between the relabeling and the deletion"
+	// L1: with onFailure Hold, only an abort or a revert deletes an updated pod, which may have changed its data.
+	savedByScaleUp = "a scale-up keeps a relabeled pod, because onFailure is Hold"
 )
 
 // limits are in schedules per million.
@@ -67,6 +69,7 @@ var limits = simtest.Limits{
 	deletionInFlight: 5_000,
 	abortedEarlier:   100,
 	abandoned:        100,
+	savedByScaleUp:   100,
 }
 
 // exempt counts an exemption and returns true, or returns false if reason is empty.

@@ -15,8 +15,14 @@ import (
 // CheckRest checks that the state in which the system has settled is justified.
 func (env *environment) CheckRest() {
 	if i := slices.IndexFunc(env.pods.Live()[:], func(p pod) bool { return p.relabeled }); i >= 0 && env.until == 0 && !env.hasDownPod() {
-		unmanaged := env.wasLetGo || *env.rollout.Live() == nil
-		if !unmanaged || int32(i) >= env.set.Live().partition || !env.exempt(abandoned) {
+		excuse := ""
+		switch {
+		case env.wasLetGo || *env.rollout.Live() == nil:
+			excuse = abandoned
+		case env.holdsFailure(&env.live().Status):
+			excuse = savedByScaleUp
+		}
+		if int32(i) >= env.set.Live().partition || !env.exempt(excuse) {
 			env.Violate("L1", "a relabeled pod remains among %s", env.picture())
 		}
 	}
