@@ -47,7 +47,7 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	switch {
 	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
 		return ""
-	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback() && (keepsShare || r.DesiredWeight > 0):
+	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback() && (!o.pinsAll || r.DesiredWeight > 0):
 		return o.canary.Hash
 	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
 	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0 && !o.sharedCallers:

@@ -13,7 +13,7 @@ import (
 // RestoreTime is how long a restore from a backup may take to bring the rest of a workload's objects.
 const RestoreTime = 5 * time.Minute
 
-// awaitsNewStable is the wait message after stable has changed, which changes revision names.
+// The messages of waits for the stable version. A change of that version also changes the names of revisions.
 const (
 	awaitsNewStable    = "a fresh read, because the stable version has changed"
 	awaitsRestoredPods = "the restored pods of the stable version to start"
