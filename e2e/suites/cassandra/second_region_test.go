@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	gocql "github.com/apache/cassandra-gocql-driver/v2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -176,11 +177,13 @@ func (f *fixture) writeLargeRows() {
 // writeRows writes the tests' own rows, and flushes them in the first region.
 func (f *fixture) writeRows(note func() string) {
 	f.T.Helper()
-	var statements []string
+	session, err := f.Connect("eu-1", f.nodes(""))
+	f.Must(err)
+	defer session.Close()
+	// A node stores the text of each prepared statement, so literal values would add to its load.
 	for id := firstRow; id < firstRow+largeRows; id++ {
-		statements = append(statements, fmt.Sprintf("INSERT INTO shop.orders (id, note) VALUES (%d, '%s')", id, note()))
+		f.Must(session.Query("INSERT INTO shop.orders (id, note) VALUES (?, ?)", id, note()).Consistency(gocql.All).ExecContext(f.T.Context()))
 	}
-	f.cql(eu1, statements...)
 	for _, id := range firstRegion {
 		f.nodetool(id, "flush", "shop")
 	}
