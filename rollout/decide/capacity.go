@@ -47,7 +47,7 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	switch {
 	case isFailure(cause) && o.fallback() == fallbackCanary && o.isStableTooSmall(o.canary):
 		return ""
-	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback() && (!o.pinsAll || r.DesiredWeight > 0):
+	case cause == v1alpha1.CauseSuperseded && o.hasOutgrownFallback():
 		return o.canary.Hash
 	case r.StandIn != "", r.Lowered, !o.ownsCanary(), o.isUnapprovedFallback(), !o.isStableTooSmall(o.canary):
 	case cause != v1alpha1.CauseSuperseded && cause != v1alpha1.CauseReverted, r.DesiredWeight == 0 && !o.sharedCallers:
@@ -57,10 +57,11 @@ func (o *observation) fallbackAfterEnd(cause v1alpha1.Cause) string {
 	return r.StandIn
 }
 
-// hasOutgrownFallback reports whether the canary may serve in place of an earlier one that has fewer pods.
+// hasOutgrownFallback reports whether the canary has traffic, and may replace an earlier one that has fewer pods.
 func (o *observation) hasOutgrownFallback() bool {
 	hasEarlier := o.fallback() == fallbackEarlier && !o.takesPlaces()
-	return hasEarlier && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
+	lacksTraffic := o.shielded && o.st.Record.Lowered || o.pinsAll && o.st.Record.DesiredWeight == 0
+	return hasEarlier && !lacksTraffic && o.mayBeFallback() && o.available > o.fallbackGroup().orEmpty().Available
 }
 
 // isCanaryGrowing reports whether a scale-up explains the canary's missing pods. It loses no traffic while they start.
