@@ -30,6 +30,8 @@ type ledger struct {
 	raised bool
 	// wasLetGo is true if a user has taken the StatefulSet from Weir.
 	wasLetGo bool
+	// wasScaledUp is true if a user or the autoscaler has added replicas.
+	wasScaledUp bool
 	// escaped is the exemption by which each template has got past the hold, if any.
 	escaped [templates]string
 	// uncorrected is the exemption by which each template has stayed the current revision after its release, if any.

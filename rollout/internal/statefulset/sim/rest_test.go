@@ -19,7 +19,7 @@ func (env *environment) CheckRest() {
 		switch {
 		case env.wasLetGo || *env.rollout.Live() == nil:
 			excuse = abandoned
-		case env.holdsFailure(&env.live().Status):
+		case env.wasScaledUp && env.holdsFailure(&env.live().Status):
 			excuse = savedByScaleUp
 		}
 		if int32(i) >= env.set.Live().partition || !env.exempt(excuse) {

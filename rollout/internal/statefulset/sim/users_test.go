@@ -43,6 +43,7 @@ func (env *environment) apply(t template) {
 func (env *environment) scale(n int32) {
 	env.Log("user scales to %d", n)
 	s := env.editSet()
+	env.wasScaledUp = env.wasScaledUp || n > s.replicas
 	s.replicas = n
 	s.generation++
 	env.interruptions++
