@@ -118,7 +118,7 @@ func (o *observation) isAtZero() bool      { return o.active == 0 && o.in.Target
 func (o *observation) isHeldByWeir() bool  { return o.held && !o.pausedByOthers }
 func (o *observation) isPaused() bool      { return o.isSuspended() || o.pausedByOthers }
 func (o *observation) isBlocked() bool     { return o.isSuspended() || o.obstacle() != "" }
-func (o *observation) isCanaryAlone() bool { return o.available > 0 && o.stableAvailable == 0 }
+func (o *observation) isCanaryAlone() bool { return o.canary.isUp() && o.stableAvailable == 0 }
 
 // hasPods reports whether the input has the facts that need pods.
 func (in *Input) hasPods() bool { return in.Fresh && !in.Unread.Pods }
