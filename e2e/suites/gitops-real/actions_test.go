@@ -27,18 +27,26 @@ const (
 )
 
 var (
-	buttonsOnce sync.Once
+	releaserOnce sync.Once
 	// releaser is the token of a user of Argo CD who has only the manual's role.
 	releaser string
 )
 
-func installButtons(r *repository) {
-	command := strings.Fields(r.block(approvalsPage, "$ kubectl patch configmap"))
-	actions := readFile(r.T, root+command[len(command)-1])
+// installButtons must run before Argo CD starts. If its settings change while it first lists the cluster,
+// version 3.5 can apply watch events out of order from then on.
+func installButtons(t testing.TB) {
+	t.Helper()
+	patch, err := framework.ManualBlock(approvalsPage, "$ kubectl patch configmap")
+	framework.Must(t, err)
+	command := strings.Fields(patch)
+	actions := readFile(t, root+command[len(command)-1])
 	if framework.PausedMode() {
-		actions = replace(r.T, actions, "-- approver", "approver")
+		actions = replace(t, actions, "-- approver", "approver")
 	}
-	kubectl(r.T, actions, append(command[2:len(command)-1], "/dev/stdin")...)
+	kubectl(t, actions, append(command[2:len(command)-1], "/dev/stdin")...)
+}
+
+func createReleaser(r *repository) {
 	policy := r.block(approvalsPage, "p, role:releaser") + "g, dana, role:releaser"
 	kubectl(r.T, "", "patch", "configmap", "-n", "argocd", "argocd-rbac-cm", "-p", fmt.Sprintf("data: {policy.csv: %q}", policy))
 	kubectl(r.T, "", "patch", "configmap", "-n", "argocd", "argocd-cm", "-p", "data: {accounts.dana: apiKey}")
@@ -66,8 +74,8 @@ type button struct {
 func (r *repository) deployWithButtons(kind string) menu {
 	r.T.Helper()
 	r.deployWithArgoCD(r.application())
-	if buttonsOnce.Do(func() { installButtons(r) }); releaser == "" {
-		r.T.Fatal("the buttons are not installed")
+	if releaserOnce.Do(func() { createReleaser(r) }); releaser == "" {
+		r.T.Fatal("the releaser has no account")
 	}
 	r.ApplyYAML(r.block(approvalsPage, "apiVersion: rbac"))
 	return menu{r, kind}

@@ -28,7 +28,7 @@ var (
 	argoAdmin string
 )
 
-// needArgoCD installs Argo CD with its default settings and Weir's health checks, unless another test has.
+// needArgoCD installs Argo CD with its default settings and Weir's health checks and buttons, unless another test has.
 func needArgoCD(t testing.TB) {
 	t.Helper()
 	logOnFailure(t, "argocd-application-controller", "argocd-repo-server", "argocd-server")
@@ -44,6 +44,7 @@ func needArgoCD(t testing.TB) {
 		patch, err := framework.ManualBlock(recipes, "$ kubectl patch configmap argocd-cm")
 		framework.Must(t, err)
 		kubectl(t, "", strings.Fields(replace(t, patch, "charts/", root+"charts/"))[2:]...)
+		installButtons(t)
 		startArgoCD(t, dir)
 		framework.Eventually(t, 3*time.Minute, "a session in Argo CD", func(ctx context.Context) error {
 			password, _, err := environment.Kubectl(ctx, framework.Admin, "", "get", "secret", "-n", "argocd", "argocd-initial-admin-secret",
