@@ -27,9 +27,9 @@ const (
 )
 
 // TestGoApps releases versions that harm users although their metrics show no error, and unchanged ones.
-// Each release has a workload of its own, so that all run at once.
+// Each release has a workload of its own, so that all run at once. The test is not parallel to the others:
+// together, their apps and users can fill two cores and starve the control plane.
 func TestGoApps(t *testing.T) {
-	t.Parallel()
 	forEach(t, []app{goPromhttp, goOTel}, func(t *testing.T, routed app) {
 		unrouted := routed
 		unrouted.Unrouted = true
