@@ -352,6 +352,8 @@ const defaultProgressDeadline = 10 * time.Minute
 
 // micro truncates t to the precision that the API server stores.
 func micro(t time.Time) *metav1.MicroTime {
-	m := metav1.NewMicroTime(t.Truncate(time.Microsecond))
-	return &m
+	return new(metav1.NewMicroTime(t.Truncate(time.Microsecond)))
 }
+
+// nextSecond returns the first full second after t. The API server stores an earlier time for every pod that exists at t.
+func nextSecond(t time.Time) *metav1.Time { return gate.Second(t.Add(time.Second)) }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -60,7 +59,7 @@ func (d *draft) followRestart() {
 	if d.hasNewRequest() {
 		d.edit().Record.RestartRequest = t.RestartRequest
 		if !d.in.IsPruned { // Otherwise the request would stay new forever.
-			d.restartStable(d.in.Now.Add(time.Second), "A restart was requested") // Pods have their times in whole seconds.
+			d.restartStable("A restart was requested")
 		}
 	}
 	switch {
@@ -70,18 +69,18 @@ func (d *draft) followRestart() {
 		if d.hasFailed() {
 			why = "The restart is of a version that stays held until " + words.Command("retry", d.reference())
 		}
-		d.restartStable(d.in.Now, why)
+		d.restartStable(why)
 		d.recordGeneration()
 	case d.isRestartInSteps() && t.version() != d.stableVersion() && d.queued() == "" && !d.isReloadBeforePush():
 		d.undeferRestart("Another version has taken the place of the restart's release")
 	}
 }
 
-// restartStable records a restart of all pods that are older than at. It keeps a later time from another clock.
-func (d *draft) restartStable(at time.Time, why string) {
+// restartStable records a restart of all pods that exist. It keeps a later time from another clock.
+func (d *draft) restartStable(why string) {
 	st := d.edit()
-	if pending := st.Release.RestartAt; pending == nil || pending.Time.Before(at) {
-		st.Release.RestartAt = gate.Second(at)
+	if at := nextSecond(d.in.Now); !at.Before(st.Release.RestartAt) {
+		st.Release.RestartAt = at
 	}
 	st.Record.RestartSince = nil
 	d.undeferRestart(why)
@@ -106,10 +105,10 @@ func (d *draft) noteRestart() {
 	case t.version() != d.stableVersion():
 	case isPending: // The pods that it has replaced would miss a newer mark.
 		if d.hasNewMark() && st.Record.RestartSince == nil {
-			st.Release.RestartAt = gate.Second(d.in.Now)
+			st.Release.RestartAt = nextSecond(d.in.Now)
 		}
 	case d.hasNewMark(), st.Record.RestartDeferred && addsMark(t.RestartMarks, d.stable.orEmpty().RestartMarks):
-		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = gate.Second(d.in.Now), true, nil
+		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = nextSecond(d.in.Now), true, nil
 	}
 }
 

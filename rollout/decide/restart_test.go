@@ -115,6 +115,21 @@ func TestRestartIsRecorded(t *testing.T) {
 	}
 }
 
+// TestRestartCoversItsSecond checks a pod that was created just before the restart. Its time has no fraction.
+func TestRestartCoversItsSecond(t *testing.T) {
+	for name, in := range map[string]Input{
+		"requested": atRest("s1", "cs", func(in *Input) { in.Target.RestartRequest = RestartRequest(in.Rollout, now) }),
+		"in steps":  atRest("wsr", "cs", nil),
+		"held":      atRest("wcr", "cc", rolledBack),
+		"repeated":  atRest("wsr", "cs", func(in *Input) { in.Rollout.Status.Release.RestartAt = gate.Second(now.Add(-time.Minute)) }),
+	} {
+		in.Now, in.Restart.Pod = now.Add(900*time.Millisecond), "old"
+		if st := Decide(in).Status; !NeedsRestart(st, now, now) {
+			t.Errorf("%s: the restart at %v skips a pod that was created at %v", name, st.Release.RestartAt, now)
+		}
+	}
+}
+
 // TestReloadAndPush has Reloader set its mark around the push of version cd, which shares configuration with stable.
 func TestReloadAndPush(t *testing.T) {
 	// markFirst and pushFirst record the earlier of the two, which came ago.

@@ -226,7 +226,7 @@ func (ss *statefulSet) settleDeferredRestart() {
 // restart replaces old pods one at a time, but not while a step updates pods or another write is in progress.
 // During a rollback, which waits for unready pods, it replaces only those.
 func (ss *statefulSet) restart() {
-	stable, at := ss.st.Stable.Revision, ss.st.Release.RestartAt.Time
+	stable := ss.st.Stable.Revision
 	isOld := func(p *Pod) bool { // A pod of another revision may yet become stable.
 		return p.exists() && (p.Revision == stable || !isRepairing(ss.st)) && NeedsRestart(ss.st, p.Created, p.Started)
 	}
@@ -234,9 +234,7 @@ func (ss *statefulSet) restart() {
 	isLeft := ss.set.has(isOld) || slices.ContainsFunc(ss.set.Condemned, func(p Pod) bool { return isOld(&p) })
 	isQuiet := ss.observed && len(ss.effects) == 0 && (ss.held || ss.in.Target.Revision == stable)
 	switch {
-	case !ss.mayRestart() || ss.st.Record.RestartDeferred:
-	case ss.in.Now.Before(at):
-		ss.wake(at)
+	case !ss.mayRestart() || ss.st.Record.RestartDeferred, !ss.awaitTime(ss.st.Release.RestartAt.Time):
 	case !isLeft:
 		ss.endRestart()
 	case next != nil && isQuiet && (!next.Ready || ss.canSparePod()):

@@ -191,8 +191,13 @@ const restartInterval = time.Second
 
 // restartStable deletes the stable pods of w that were created before the call.
 func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured) error {
-	c, r, at := s.api, s.Rollout, time.Now().Truncate(time.Second)
+	c, r, at := s.api, s.Rollout, time.Now().Add(time.Second).Truncate(time.Second) // Pods have their times in whole seconds.
 	for {
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("not all pods are restarted: %w", ctx.Err())
+		case <-time.After(restartInterval): // No replacement is created before at.
+		}
 		pods, err := inspect.ReadPods(ctx, c, r)
 		if err != nil {
 			return err
@@ -212,11 +217,6 @@ func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Un
 		}
 		if !left {
 			return s.printf(restartedFormat, r.Status.Stable.Revision)
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("not all pods are restarted: %w", ctx.Err())
-		case <-time.After(restartInterval):
 		}
 	}
 }

@@ -1,12 +1,20 @@
 package cli
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/cmd/weir/internal/fixture"
+	"github.com/weir-dev/weir/cmd/weir/internal/inspect"
 )
 
 func TestNextToRestart(t *testing.T) {
@@ -45,4 +53,18 @@ func TestNextToRestart(t *testing.T) {
 			t.Errorf("%s: %s: left %t, -want +got:\n%s", name, tc.reason, left, diff)
 		}
 	}
+}
+
+// TestRestartCoversItsSecond checks a pod that was created just before the command. Its time has no fraction.
+func TestRestartCoversItsSecond(t *testing.T) {
+	t.Parallel()
+	s := newStatefulRelease(interceptor.Funcs{}, keptPods, func(_ *v1alpha1.Rollout, set *appsv1.StatefulSet) { set.Spec.Replicas = new(int32(1)) })
+	pod := &corev1.Pod{}
+	err := s.api.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "web-1"}, pod)
+	pod.Name, pod.ResourceVersion, pod.CreationTimestamp = "web-5", "", metav1.Now()
+	w, readErr := inspect.Read(t.Context(), s.api, s.Rollout)
+	if err := errors.Join(err, readErr, s.api.Create(t.Context(), pod), s.restartStable(t.Context(), w)); err != nil {
+		t.Fatal(err)
+	}
+	fixture.WantTexts(t, s.printed.String(), "pod web-5 is restarted")
 }
