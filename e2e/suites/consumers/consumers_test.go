@@ -3,17 +3,13 @@ package consumers
 
 import (
 	"context"
-	"net"
 	"os"
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kfake"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/consumers"
-	"github.com/weir-dev/weir/e2e/sandbox/control"
 )
 
 var environment *framework.Environment
@@ -27,17 +23,6 @@ func start(t *testing.T, namespace string, edits ...string) *consumers.Group {
 	t.Helper()
 	broker := startBroker(t)
 	return consumers.Start(environment.NewFixture(t, namespace), broker, edits...)
-}
-
-// startBroker starts a broker on the sandbox's loopback interface, and returns its address.
-func startBroker(t *testing.T) string {
-	t.Helper()
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(func(network, address string) (net.Listener, error) {
-		return control.NewClient(environment.Dir).Listen(t.Context(), network, address)
-	}))
-	framework.Must(t, err)
-	t.Cleanup(broker.Close)
-	return broker.ListenAddrs()[0]
 }
 
 func TestPromote(t *testing.T) {
