@@ -354,6 +354,3 @@ const defaultProgressDeadline = 10 * time.Minute
 func micro(t time.Time) *metav1.MicroTime {
 	return new(metav1.NewMicroTime(t.Truncate(time.Microsecond)))
 }
-
-// nextSecond returns the first full second after t. The API server stores an earlier time for every pod that exists at t.
-func nextSecond(t time.Time) *metav1.Time { return gate.Second(t.Add(time.Second)) }

@@ -26,7 +26,7 @@ func (d *decider) ensurePrepared() bool {
 	g, own := d.pinnedGoal(), d.ownServices()
 	isMade := !slices.ContainsFunc(own, selector.differs) || d.fallback() == fallbackCanary
 	g.services = append(own, g.services...)
-	return d.ensure(g) && (isMade || d.await(WaitPin, "the canary's Services to be created"))
+	return d.ensure(g) && (isMade || d.await(WaitPin, "the canary's Services to be created")) && d.awaitRestartTime()
 }
 
 func (d *decider) ensureFinalizer() {

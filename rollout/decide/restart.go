@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -59,7 +60,7 @@ func (d *draft) followRestart() {
 	if d.hasNewRequest() {
 		d.edit().Record.RestartRequest = t.RestartRequest
 		if !d.in.IsPruned { // Otherwise the request would stay new forever.
-			d.restartStable("A restart was requested")
+			d.restartStable(d.in.Now, "A restart was requested")
 		}
 	}
 	switch {
@@ -69,26 +70,20 @@ func (d *draft) followRestart() {
 		if d.hasFailed() {
 			why = "The restart is of a version that stays held until " + words.Command("retry", d.reference())
 		}
-		d.restartStable(why)
+		d.restartStable(d.in.Now, why)
 		d.recordGeneration()
 	case d.isRestartInSteps() && t.version() != d.stableVersion() && d.queued() == "" && !d.isReloadBeforePush():
-		d.undeferRestart("Another version has taken the place of the restart's release")
+		d.restartStable(d.st.Release.RestartAt.Time, "Another version has taken the place of the restart's release")
 	}
 }
 
-// restartStable records a restart of all pods that exist. It keeps a later time from another clock.
-func (d *draft) restartStable(why string) {
+// restartStable has the pods replaced that existed at asked, even if they serve. It keeps a later time from another clock.
+func (d *draft) restartStable(asked time.Time, why string) {
 	st := d.edit()
-	if at := nextSecond(d.in.Now); !at.Before(st.Release.RestartAt) {
+	if at := gate.Second(asked.Add(time.Second)); !at.Before(st.Release.RestartAt) { // Pods have their times in whole seconds.
 		st.Release.RestartAt = at
 	}
-	st.Record.RestartSince = nil
-	d.undeferRestart(why)
-}
-
-// undeferRestart lets the recorded restart replace pods that serve.
-func (d *draft) undeferRestart(why string) {
-	d.edit().Record.RestartDeferred = false
+	st.Record.RestartDeferred, st.Record.RestartSince = false, nil
 	text := fmt.Sprintf("%s, so Weir restarts the pods of stable revision %s itself", why, d.st.Stable.Revision)
 	if shared := d.in.Target.Change.SharedConfig; shared != "" {
 		d.event(EventWarning, "Restarting", "Restart", text+". They get the content of "+shared+", which a newer push has edited")
@@ -105,18 +100,24 @@ func (d *draft) noteRestart() {
 	case t.version() != d.stableVersion():
 	case isPending: // The pods that it has replaced would miss a newer mark.
 		if d.hasNewMark() && st.Record.RestartSince == nil {
-			st.Release.RestartAt = nextSecond(d.in.Now)
+			st.Release.RestartAt = gate.Second(d.in.Now.Add(time.Second))
 		}
 	case d.hasNewMark(), st.Record.RestartDeferred && addsMark(t.RestartMarks, d.stable.orEmpty().RestartMarks):
-		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = nextSecond(d.in.Now), true, nil
+		st.Release.RestartAt, st.Record.RestartDeferred, st.Record.RestartSince = gate.Second(d.in.Now), true, nil
 	}
+}
+
+// awaitRestartTime reports whether the canary may get its first pods. Before that time, the restart would replace them.
+func (d *decider) awaitRestartTime() bool {
+	at := d.st.Release.RestartAt
+	return at == nil || d.canary.wantsPods() || d.awaitTime(at.Time) || d.await(WaitPods, "the restart to begin")
 }
 
 // resumeRestart takes over a restart whose release was reverted, for example because Flux removed
 // kubectl's annotation. A restart left over from an earlier release stays deferred.
 func (d *draft) resumeRestart() {
 	if d.releasesRestart() {
-		d.undeferRestart("The restart mark was removed before its release ended")
+		d.restartStable(d.st.Release.RestartAt.Time, "The restart mark was removed before its release ended")
 	}
 }
 

@@ -119,13 +119,31 @@ func TestRestartIsRecorded(t *testing.T) {
 func TestRestartCoversItsSecond(t *testing.T) {
 	for name, in := range map[string]Input{
 		"requested": atRest("s1", "cs", func(in *Input) { in.Target.RestartRequest = RestartRequest(in.Rollout, now) }),
-		"in steps":  atRest("wsr", "cs", nil),
-		"held":      atRest("wcr", "cc", rolledBack),
-		"repeated":  atRest("wsr", "cs", func(in *Input) { in.Rollout.Status.Release.RestartAt = gate.Second(now.Add(-time.Minute)) }),
+		"reverted": atRest("s1", "cs", func(in *Input) {
+			st := &in.Rollout.Status
+			st.Release.Stage, st.Release.Cause, st.Canary.Revision = v1alpha1.StageRollingBack, v1alpha1.CauseReverted, "wsr"
+			st.Release.RestartAt, st.Record.RestartDeferred, in.Route.Stamp = gate.Second(now), true, st.Record.ExposureSeq
+		}),
+		"held":     atRest("wcr", "cc", rolledBack),
+		"repeated": atRest("wsr", "cs", func(in *Input) { in.Rollout.Status.Release.RestartAt = gate.Second(now.Add(-time.Minute)) }),
 	} {
 		in.Now, in.Restart.Pod = now.Add(900*time.Millisecond), "old"
 		if st := Decide(in).Status; !NeedsRestart(st, now, now) {
 			t.Errorf("%s: the restart at %v skips a pod that was created at %v", name, st.Release.RestartAt, now)
+		}
+	}
+}
+
+// TestCanaryIsNewerThanRestart checks that a restart which comes with a version will not replace that version's pods.
+func TestCanaryIsNewerThanRestart(t *testing.T) {
+	for passed, want := range map[time.Duration]bool{900 * time.Millisecond: false, time.Second: true} {
+		in := release(func(in *Input) {
+			st := &in.Rollout.Status
+			st.Release.VerifiedAt, st.Release.RestartAt, in.Restart.Pod = nil, gate.Second(now.Add(time.Second)), "old"
+			in.Now, in.Sets, in.Route = now.Add(passed), in.Sets[:1], &Route{Accepted: true, Processed: true}
+		})
+		if got := summarize(Decide(in)); slices.Contains(got.Effects, EffectCreateCanary) != want {
+			t.Errorf("after %s, want a canary: %t, but the decision is %+v", passed, want, got)
 		}
 	}
 }

@@ -189,7 +189,7 @@ func restartPatch(hold bool) client.Patch {
 // restartInterval is how often a restart reads the pods.
 const restartInterval = time.Second
 
-// restartStable deletes the stable pods of w that were created before the call.
+// restartStable deletes the stable pods of w that exist at the time of the call.
 func (s rolloutOperations) restartStable(ctx context.Context, w *unstructured.Unstructured) error {
 	c, r, at := s.api, s.Rollout, time.Now().Add(time.Second).Truncate(time.Second) // Pods have their times in whole seconds.
 	for {
