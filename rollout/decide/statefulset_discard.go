@@ -242,7 +242,8 @@ func (ss *statefulSet) restart() {
 		ss.deletePod(next, next.Revision, "it is older than the restart")
 		ss.wake(ss.in.Now.Add(restartInterval))
 		ss.waiting = waiting
-	case len(ss.effects) > 0: // A write to a pod causes no watch event.
+	case len(ss.effects) > 0, ss.set.has(isUnavailable) && ss.set.CountedReady >= ss.in.Target.Replicas:
+		// A write to a pod causes no watch event, and neither does the return of a pod that the status still counts.
 		ss.wake(ss.in.Now.Add(restartInterval))
 	}
 }

@@ -26,7 +26,7 @@ func TestSeeds(t *testing.T) {
 
 // TestFailedRestartSeeds is TestFailedSeeds for the schedules with restarts.
 func TestFailedRestartSeeds(t *testing.T) {
-	for _, seed := range []uint64{3049612332, 2949577429, 2949577896, 2949588416, 2949614109, 270508500} {
+	for _, seed := range []uint64{3049612332, 2949577429, 2949577896, 2949588416, 2949614109, 270508500, 61579} {
 		if violations := runRestarts(seed, none, false).Violations; len(violations) > 0 {
 			t.Errorf("seed %d: %s", seed, violations[0])
 		}
