@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/tools/clientcmd"
 	clientapi "k8s.io/client-go/tools/clientcmd/api"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/e2e/framework"
 )
@@ -145,12 +146,22 @@ func (r *repository) awaitApplication(health string, phases ...string) {
 		}
 	}()
 	r.awaitObject(r.application(), fmt.Sprint(want, phases), func(app *unstructured.Unstructured) bool {
-		if heals, _, _ := unstructured.NestedInt64(app.Object, "status", "operationState", "operation", "sync", "autoHealAttemptsCount"); heals > 1 {
-			r.T.Errorf("Argo CD has tried to heal the Application %d times", heals)
-		}
 		got := fmt.Sprint(field(app, "status.sync.status"), " ", field(app, "status.sync.revision"), " ", field(app, "status.health.status"))
 		return got == want && slices.Contains(phases, field(app, "status.operationState.phase"))
 	})
+}
+
+// expectFewHeals checks that Argo CD has healed the last commit at most limit times. It compares its cache with
+// a dry run, so it can heal without drift while the cache is behind: once after a sync, and once at the end of
+// a release, when Weir removes fields such as the pause.
+func (r *repository) expectFewHeals(limit int64) {
+	r.T.Helper()
+	app := decode(r.T, r.application())
+	r.Must(r.Admin.Get(r.T.Context(), client.ObjectKeyFromObject(app), app))
+	last, _, _ := unstructured.NestedMap(app.Object, "status", "operationState", "operation", "sync")
+	if heals, _, _ := unstructured.NestedInt64(last, "autoHealAttemptsCount"); heals > limit {
+		r.T.Errorf("Argo CD has tried to heal the Application %d times, last for %v", heals, last["resources"])
+	}
 }
 
 // node is an object in Argo CD's cache.

@@ -77,13 +77,15 @@ func application(r *repository, spec string) tool {
 	r.writeShop(goodImage, "v1")
 	r.writeRollout(spec)
 	r.deployWithArgoCD(r.application())
-	healthy := func() {
+	healthy := func(heals int64) {
 		r.awaitApplication("Healthy", "Succeeded")
 		r.awaitMessage(r.rename("For the current state, run: kubectl weir why web -n prod"))
+		r.expectFewHeals(heals)
 	}
-	return tool{setImage: r.writeShop, releasing: healthy, stable: healthy, rolledBack: func() {
+	return tool{setImage: r.writeShop, releasing: func() { healthy(1) }, stable: func() { healthy(2) }, rolledBack: func() {
 		r.awaitApplication("Degraded", "Succeeded")
 		r.awaitMessage(fmt.Sprintf("Release %d was rolled back: ", r.AwaitObserved().Status.Release.Number))
+		r.expectFewHeals(2)
 	}}
 }
 

@@ -44,6 +44,7 @@ func TestRecipes(t *testing.T) {
 			r.Consistently("an undisturbed step", 70*time.Second, func(ro *v1alpha1.Rollout) bool {
 				return framework.ReleaseAtStep(2, 0)(ro) && ro.Status.Release.VerifiedAt.Equal(began)
 			})
+			tool.releasing()
 			r.expectHook("v2", false)
 			r.promote(2)
 			tool.stable()
