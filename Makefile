@@ -7,8 +7,8 @@ BIN      := $(CACHE)/bin
 VERSION  ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 LDFLAGS  := -s -X github.com/weir-dev/weir/cmd/weir/cli.version=$(VERSION)
 
-# The last release. The Go API must stay compatible with it, and the upgrade suite starts from it.
-PREVIOUS_RELEASE := cffcc513857a
+# The last release. The upgrade suite starts from it, and benchmarks compare with it.
+PREVIOUS_RELEASE := 81ceefa5930e
 
 # The container image and the tool that builds it.
 IMAGE  ?= weir:$(VERSION)

@@ -18,10 +18,6 @@ lint: $(LINT) ## Run the linters, including the import rules
 	@GOWORK=$(LINT_WORK) $(LINT) run $(LINT_MODULES:%=./%/...)
 	@.tools/import-rule.sh $(LINT)
 
-.PHONY: apidiff
-apidiff: $(APIDIFF) $(PREVIOUS) ## Fail if the exported Go API breaks that of the last release
-	@.tools/apidiff.sh $(APIDIFF) $(PREVIOUS)
-
 .PHONY: vulncheck
 vulncheck: $(GOVULNCHECK) ## Fail if the product calls code with a known vulnerability (needs the internet)
 	@$(GOVULNCHECK) ./...

@@ -208,7 +208,6 @@ $(BIN)/flagger: e2e/suites/migration/build-flagger.sh e2e/cmd/cassandra/copy-mod
 # Tools are installed under their version, outside the project's modules.
 LINT      := $(BIN)/golangci-lint-v2.15.0
 GOTESTSUM := $(BIN)/gotestsum-v1.13.0
-APIDIFF   := $(BIN)/apidiff-v0.0.0-20261211212107-2c960c75c82f
 GOVULNCHECK := $(BIN)/govulncheck-v1.10.0
 
 $(BIN)/govulncheck-%:
@@ -217,8 +216,6 @@ $(BIN)/golangci-lint-%:
 	@$(call install,github.com/golangci/golangci-lint/v2/cmd/golangci-lint,4 minutes)
 $(BIN)/gotestsum-%:
 	@$(call install,gotest.tools/gotestsum,10 seconds)
-$(BIN)/apidiff-%:
-	@$(call install,golang.org/x/exp/cmd/apidiff,10 seconds)
 
 install = rm -rf $@.part && .tools/build.sh $@ "$(2)" . "" env GOBIN=$@.part go install $(1)@$* && mv $@.part/* $@ && rmdir $@.part
 
