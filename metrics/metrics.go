@@ -113,6 +113,12 @@ func NeedsData(m v1alpha1.Metric) bool {
 	return m.Role != v1alpha1.RoleAdvisory && m.Neighbors == nil && m.Type != v1alpha1.MetricCounters && !FindsLeak(m)
 }
 
+// ShowsFailures reports whether m can fail a version whose requests or jobs fail. Weir trusts that a Count or a Condition
+// is written for that. Counters can only guess what a failure is.
+func ShowsFailures(m v1alpha1.Metric) bool {
+	return NeedsData(m) && (m.Ratio != nil || m.Count != nil || m.Condition != nil)
+}
+
 // ServiceOwners identifies the named Services in the series of c.
 func ServiceOwners(c *RequestCounters, namespace string, names []string) Owners {
 	return Owners{Namespace: namespace, Names: names, Label: c.ServiceLabel, NamespaceLabel: c.NamespaceLabel, Pattern: c.ServicePattern}
@@ -226,6 +232,8 @@ type Request struct {
 	CanAddPod bool
 	// IsUnexposed is true if routes or Services give the canary no share of the traffic.
 	IsUnexposed bool
+	// CountsUsers is true if a step may wait for the canary to serve users.
+	CountsUsers bool
 	// IsWarmUpStep is true in a first step that asks only for NoFailure.
 	IsWarmUpStep bool
 	// PromotedCounters describes the canaries of earlier releases, for a Counters metric.

@@ -29,6 +29,13 @@ type Verdict struct {
 	LooksWorse bool
 	// Findings identify what Doubt describes or, without a doubt, what looks worse.
 	Findings []v1alpha1.Finding
+	// Samples says whether the required metrics can see the canary.
+	Samples Samples
+	// MissingUsers is how many more users' requests or jobs the canary must serve to reach MinUsers. It is zero if the
+	// service has no users or no metric counts them, and in a step that does not lead to all traffic.
+	MissingUsers int
+	// IsBlind is true if no required metric would show that requests or jobs fail.
+	IsBlind bool
 	// Reason is machine-readable, and Message explains the verdict to users.
 	Reason, Message string
 	// WindowStart and WindowEnd bound the data. For NoData, MissingSince is when the data stopped, or

@@ -70,8 +70,8 @@ const (
 //
 // +kubebuilder:validation:MinProperties=1
 type AnalysisGate struct {
-	// require is the verdict that the step needs. NoFailure is met even when there is too
-	// little data for a verdict. Pass needs enough requests; if there are too few,
+	// require is the verdict that the step needs. NoFailure is met even when there are too
+	// few requests for a verdict, but not without samples. Pass needs enough requests; if there are too few,
 	// onLowTraffic applies. Defaults to Pass when the new version has some but not all of the
 	// traffic, and to NoFailure otherwise. With all traffic and without this field, the step
 	// first waits up to 5m for a Pass.
@@ -196,7 +196,7 @@ const (
 
 // GateReason explains why a gate has no result.
 //
-// +kubebuilder:validation:Enum=NoData;NoVerdict;FewRequests;CannotRun
+// +kubebuilder:validation:Enum=NoData;NoVerdict;FewRequests;NoUsers;CannotRun
 type GateReason string
 
 // Values of GateReason. An analysis gate that passes without a verdict keeps its reason.
@@ -208,6 +208,8 @@ const (
 	GateNoVerdict GateReason = "NoVerdict"
 	// GateFewRequests means that the canary has too few requests or pods for a verdict within the timeout.
 	GateFewRequests GateReason = "FewRequests"
+	// GateNoUsers means that the service has users, but that the canary has not served ten of their requests or jobs.
+	GateNoUsers GateReason = "NoUsers"
 	// GateCannotRun means that the gate's Job cannot be created, or that the cluster keeps it from running.
 	GateCannotRun GateReason = "CannotRun"
 )
@@ -237,7 +239,7 @@ type GateStatus struct {
 	// state of the gate.
 	// +required
 	State GateState `json:"state"`
-	// reason explains why the gate is stuck: metrics are missing, the analysis ran out of
+	// reason explains why the gate is stuck: metrics or users are missing, the analysis ran out of
 	// time, or the Job cannot be created.
 	// +optional
 	Reason GateReason `json:"reason,omitempty"`

@@ -18,7 +18,7 @@ const (
 	// VerdictInconclusive means that there is too little data for a verdict.
 	VerdictInconclusive VerdictValue = "Inconclusive"
 	// VerdictUnproven means that a step continued without a verdict, because the canary had too few
-	// requests or pods. It appears only in the status.
+	// requests or pods, or that no metric can show failures. It appears only in the status.
 	VerdictUnproven VerdictValue = "Unproven"
 	// VerdictNoData means that the metrics are missing, late or unusable.
 	VerdictNoData VerdictValue = "NoData"

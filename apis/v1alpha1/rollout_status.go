@@ -293,6 +293,13 @@ type ReleaseStatus struct {
 	// received too few requests.
 	// +optional
 	UnprovenSteps int32 `json:"unprovenSteps,omitempty"`
+	// blind is true if no required metric can show that requests or jobs fail. The release is then unproven.
+	// +optional
+	Blind bool `json:"blind,omitempty"`
+	// unscrapedSince is when Weir found that only the stable pods are scraped. Until the canary's are too, a
+	// Deployment's canary gets no traffic.
+	// +optional
+	UnscrapedSince *metav1.Time `json:"unscrapedSince,omitempty"`
 	// secondPodAt is when Weir requested a second canary pod because the first one looked
 	// slightly worse than stable.
 	// +optional

@@ -345,10 +345,12 @@ type Analysis struct {
 	// to Hold.
 	// +optional
 	OnTimeout TimeoutAction `json:"onTimeout,omitempty"`
-	// onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the
-	// timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded
-	// as Unproven. Hold and Rollback take effect at the timeout. A canary that looks worse than tolerated never
-	// advances this way. Defaults to Advance.
+	// onLowTraffic is the action when the metrics work but the canary gets too few requests to pass. With Advance,
+	// a step that cannot pass within 10m, or within the timeout if you set one, ends after 5m, or after its soak
+	// time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. A canary
+	// that looks worse than tolerated never advances this way. The default is like Advance, but in a Rollout, the
+	// last step before all traffic also waits until the canary has served ten requests or jobs, unless the service
+	// has had under 100 a day for three days.
 	// +optional
 	OnLowTraffic TimeoutAction `json:"onLowTraffic,omitempty"`
 	// onMissingData is the action when metrics have been missing for the length of the timeout.

@@ -15,6 +15,8 @@ type analysis struct {
 	request metrics.Request
 	// metrics has the order of the templates, and byUrgency the order in which they are read.
 	metrics, byUrgency []*analyzedMetric
+	// lackedUsers is the latest result of missingUsers.
+	lackedUsers int
 }
 
 // analyzedMetric is a metric with its evidence and its latest outcome.
@@ -63,6 +65,11 @@ func (a *analysis) judge() (hasFailed bool) {
 		m.outcome, _ = feed.Derive(m.evidence, outcomeKey, func() (outcome, error) { return m.judge(), nil })
 		hasFailed = hasFailed || m.Role != v1alpha1.RoleAdvisory && m.outcome.isFinal()
 	}
+
+	if !hasFailed {
+		a.lackedUsers = a.missingUsers()
+	}
+
 	return hasFailed
 }
 
@@ -86,6 +93,8 @@ func (a *analysis) verdict() metrics.Verdict {
 		c.add(m.template, m.Metric, m.outcome)
 	}
 	v := c.verdict()
+	v.MissingUsers = a.lackedUsers
+	v.IsBlind = !hasMetric(a.request.Templates, metrics.ShowsFailures)
 	for _, m := range a.byUrgency { // Metrics may count the same events.
 		v.Handled = cmp.Or(v.Handled, m.outcome.handled)
 	}
@@ -109,7 +118,15 @@ func (m *analyzedMetric) judge() outcome {
 	case e.request.Delay > 0:
 		return e.delayedMetric(m.template, m.Metric, m.evidence.Request().StepStart)
 	}
-	return e.excuseWorse(e.metric(m.template, m.Metric))
+	return e.judgeMetric(m.template, m.Metric)
+}
+
+// judgeMetric returns the outcome of a metric, with what applies to all types.
+func (e *evaluation) judgeMetric(template metrics.Template, metric v1alpha1.Metric) outcome {
+	o := e.metric(template, metric)
+	o = e.withSamples(metric, o)
+
+	return e.excuseWorse(o)
 }
 
 // countTests returns the number of required metrics that use a statistical test. Conditions are excluded,

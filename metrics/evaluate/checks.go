@@ -101,7 +101,9 @@ func (e *evaluation) describe(f finding, canary tally.Counted) outcome {
 	o.message += e.probesNote(o, canary)
 	o.isBrief = o.isBrief || e.isBriefFailure(e.comparison.measure, o, canary)
 	o.wait = longerWait(o.wait, e.awaitSuccesses())
+	o.wait = longerWait(o.wait, e.awaitReturn(o, canary))
 	o.handled = e.handled(canary)
+	o.counted = e.countedSoFar()
 	return e.untilFirstWork(o)
 }
 

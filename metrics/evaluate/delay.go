@@ -13,8 +13,11 @@ import (
 // current step.
 func (e *evaluation) delayedMetric(template metrics.Template, metric v1alpha1.Metric, step time.Time) outcome {
 	o := e.inconclusive(evidence.ReasonMeasuring, awaitsSamples(e.request.Delay))
+	if e.dependsOn(metric) {
+		o.samples = evidence.SamplesMissing
+	}
 	if !e.request.Now.Before(e.request.Start) {
-		o = e.excuseWorse(e.metric(template, metric))
+		o = e.judgeMetric(template, metric)
 	}
 	if !e.request.StepStart.Equal(step) { // Samples from before the step can fail the release, but not pass the step.
 		o.isDoubtful, o.needsNoPass = false, false // The last step has ended, or a person has decided.

@@ -79,6 +79,9 @@ type outcome struct {
 	wait   evidence.Wait
 	// handled is the work of a canary without a route.
 	handled evidence.Handled
+	// samples says whether the metric sees the canary, and counted what a metric that counts events has read.
+	samples evidence.Samples
+	counted counted
 	// unfair marks the windows in which cold or overloaded pods rule out a comparison.
 	unfair []bool
 }

@@ -22,9 +22,9 @@ const (
 
 // coverage describes how well the source covers the canary's pods.
 type coverage struct {
-	// seen is the number of pods that have counter samples or are at least scraped.
-	seen   int
-	newest time.Time
+	// seen is the number of pods that have counter samples or are at least scraped, out of pods.
+	seen, pods int
+	newest     time.Time
 	// maxAge is the age at which the newest sample is stale.
 	maxAge time.Duration
 }
@@ -33,7 +33,7 @@ type coverage struct {
 // pod without requests may not export the counter.
 func (e *evaluation) coverage(canary tally.Counted, sel tally.VersionSelector) (coverage, error) {
 	pods := sel.Names
-	c := coverage{seen: known(pods, canary.Owners), newest: canary.Newest, maxAge: tally.MaxAge(canary.Interval)}
+	c := coverage{seen: known(pods, canary.Owners), pods: len(pods), newest: canary.Newest, maxAge: tally.MaxAge(canary.Interval)}
 	if c.seen == len(pods) {
 		return c, nil
 	}
@@ -49,6 +49,11 @@ func (e *evaluation) coverage(canary tally.Counted, sel tally.VersionSelector) (
 	}
 	c.seen, c.newest = known(pods, canary.Owners, up.Owners), tally.Later(c.newest, up.Newest)
 	c.maxAge = tally.MaxAge(cmp.Or(canary.Interval, up.Interval))
+
+	// A deleted pod will never be scraped, and must not outvote those that have replaced it.
+	deleted := pods[min(len(pods), e.canaryReplicas()):]
+	c.pods -= len(deleted) - known(deleted, canary.Owners, up.Owners)
+
 	return c, nil
 }
 
@@ -97,7 +102,7 @@ func (e *evaluation) findIncomplete() (*outcome, error) {
 	if err != nil {
 		return nil, err
 	}
-	incomplete := e.incompletePods(cover, len(sel.Names))
+	incomplete := e.incompletePods(cover)
 	if incomplete != nil && incomplete.reason == string(metrics.NoSeries) {
 		incomplete.message = cmp.Or(e.evidence.WhyUnseen(), incomplete.message)
 	}
@@ -110,15 +115,20 @@ func (e *evaluation) findIncomplete() (*outcome, error) {
 
 // incompletePods implements incomplete for per-pod counters. A minority of pods may lack samples, for
 // example because they came and went between two scrapes.
-func (e *evaluation) incompletePods(c coverage, pods int) *outcome {
-	grown := tally.Later(e.stepStart(), tally.Later(e.request.RollingSince, e.request.SecondPodAt))
+func (e *evaluation) incompletePods(c coverage) *outcome {
+	pods := c.pods
 	switch missing := pods - c.seen; {
-	case 2*missing >= pods && e.inGracePeriod(grown):
+	case 2*missing >= pods && e.inGracePeriod(e.lastGrowth()):
 		return new(e.inconclusive(ReasonNotSeenYet, fmt.Sprintf("the source has seen %d of %d pods of the canary so far", c.seen, pods))).at(c.newest)
 	case 2*missing >= pods:
 		return new(e.noData(metrics.NoSeries, fmt.Sprintf("the source has no samples of %d of %d pods of the canary: are they scraped?", missing, pods), time.Time{})).at(c.newest)
 	}
 	return e.stale(c.newest, c.maxAge)
+}
+
+// lastGrowth returns when the canary was last given more pods or traffic.
+func (e *evaluation) lastGrowth() time.Time {
+	return tally.Later(e.stepStart(), tally.Later(e.request.RollingSince, e.request.SecondPodAt))
 }
 
 // incompleteProxies implements incomplete for proxy counters. Data is missing only if neither version has

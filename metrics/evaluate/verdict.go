@@ -154,6 +154,7 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	if metric.Role != v1alpha1.RoleAdvisory && (!metrics.FindsLeak(metric) || c.request.IsPromoted) {
 		c.Delay = max(c.Delay, o.delay)
 	}
+	c.Samples = max(c.Samples, o.samples)
 	if metric.Type == v1alpha1.MetricCounters {
 		c.addCounters(name, metric.Role != v1alpha1.RoleAdvisory, o)
 		return

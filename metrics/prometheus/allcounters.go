@@ -60,9 +60,14 @@ func (s *Source) AllCounters(ctx context.Context, pods metrics.Owners, points me
 	return all, nil
 }
 
-// ofPods selects the series of the named pods, except those of Linkerd's proxy. It lacks a metric name.
+// ofPods selects the series of the pods, except those of Linkerd's proxy. It lacks a metric name.
 func (s *Source) ofPods(pods metrics.Owners) promql.Selector {
-	return promql.Selector{}.With(s.spec.NamespaceLabel, pods.Namespace).With(s.spec.PodLabel, pods.Names...).WithoutProxy()
+	inNamespace := promql.Selector{}.With(s.spec.NamespaceLabel, pods.Namespace)
+	if pods.Workload != "" {
+		return inNamespace.OfWorkloadKind(s.spec.PodLabel, pods.WorkloadKind, pods.Workload).WithoutProxy()
+	}
+
+	return inNamespace.With(s.spec.PodLabel, pods.Names...).WithoutProxy()
 }
 
 // countersQuery returns the query of AllCounters. It avoids increase, which fails for several metric names and

@@ -44,6 +44,18 @@ func Newest(series []metrics.Series) time.Time {
 	return last
 }
 
+// Oldest returns the time of the oldest sample, or zero if there is none.
+func Oldest(series []metrics.Series) time.Time {
+	var first time.Time
+	for _, s := range series {
+		if len(s.Samples) > 0 {
+			first = Earlier(first, s.Samples[0].Time)
+		}
+	}
+
+	return first
+}
+
 // During returns s with only its samples in the interval (from, to].
 func During(s metrics.Series, from, to time.Time) metrics.Series {
 	after := func(t time.Time) int {

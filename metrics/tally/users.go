@@ -30,19 +30,38 @@ func (m Measure) selected(series []metrics.Series) []metrics.Series {
 // Rates returns the requests per second that an analysis would count in recent, and those that it would subtract
 // because they may be probes. The arguments are those of [Measure.OfUsers].
 func (m Measure) Rates(list []metrics.Probe, recent []metrics.Series) (users, probed float64) {
-	var start time.Time
 	span := IntervalOf(recent)
 	for _, s := range recent {
 		if n := len(s.Samples); n > 0 {
-			start, span = Earlier(start, s.Samples[0].Time), max(span, s.Samples[n-1].Time.Sub(s.Samples[0].Time))
+			span = max(span, s.Samples[n-1].Time.Sub(s.Samples[0].Time))
 		}
 	}
 	if span == 0 {
 		return 0, 0
 	}
-	m, h := m.OfUsers(list, recent), newOlderHistory(start.Add(-time.Millisecond), 0)
-	h.add(counters{measure: m, total: m.outermost(m.selected(recent)), bad: make([][]metrics.Series, 1)})
-	c := h.Counted()
-	_, all := c.Of(0).Since(h.start)
-	return c.Users(h.start) / span.Seconds(), (all - c.Users(h.start)) / span.Seconds()
+
+	c := m.countAll(list, recent)
+	_, all := c.Of(0).Since(time.Time{})
+	users = c.Users(time.Time{})
+
+	return users / span.Seconds(), (all - users) / span.Seconds()
+}
+
+// Users is like [Measure.Rates], but returns the number of the users' requests.
+func (m Measure) Users(list []metrics.Probe, series []metrics.Series) float64 {
+	if len(series) == 0 {
+		return 0
+	}
+
+	return m.countAll(list, series).Users(time.Time{})
+}
+
+// countAll counts the requests in series since their first samples.
+func (m Measure) countAll(list []metrics.Probe, series []metrics.Series) Counted {
+	m = m.OfUsers(list, series)
+
+	h := newOlderHistory(Oldest(series).Add(-time.Millisecond), 0)
+	h.add(counters{measure: m, total: m.outermost(m.selected(series)), bad: make([][]metrics.Series, 1)})
+
+	return h.Counted()
 }

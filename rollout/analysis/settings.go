@@ -29,6 +29,7 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 	}
 	if a := rollout.Spec.Analysis; a != nil {
 		Configure(&subject, a)
+		subject.CountsUsers = status.Release.Stage == v1alpha1.StageProgressing && !a.Reports()
 	}
 	for _, a := range status.Release.Accepted {
 		subject.Accepted = append(subject.Accepted, a.Findings...)

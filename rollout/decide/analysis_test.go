@@ -59,10 +59,12 @@ func TestLowTraffic(t *testing.T) {
 		"GoesOn":       {reason: "a low-traffic step advances long before the timeout", age: 5 * minutes, step: few, passIn: 3 * time.Hour, want: goesOn},
 		"NoRequests":   {reason: "a step without any requests also advances before the timeout", age: 5 * minutes, step: few, passIn: 10 * 365 * 24 * time.Hour, want: goesOn},
 		"NoFailure":    {reason: "data that shows no failure also lets the step advance", age: 5 * minutes, step: v1alpha1.VerdictNoFailure, passIn: 3 * time.Hour, want: goesOn},
-		"Enough":       {reason: "the step waits for a verdict that is expected in time", age: 5 * minutes, step: few, passIn: 20 * minutes, want: waits},
+		"Enough":       {reason: "the step waits for a verdict that is expected soon", age: 5 * minutes, step: few, passIn: 4 * minutes, want: waits},
+		"NotSoon":      {reason: "a few more requests do not make a step much longer", age: 5 * minutes, step: few, passIn: 6 * minutes, want: goesOn},
+		"Patient":      {reason: "a timeout in the spec says how long a verdict is worth", age: 5 * minutes, spec: v1alpha1.Analysis{Timeout: "30m"}, step: few, passIn: 20 * minutes, want: waits},
 		"NotKnown":     {reason: "the step waits for a verdict that has no estimate", age: 5 * minutes, step: few, want: waits},
-		"Unlucky":      {reason: "the step waits if the canary could have passed in time but for some failed requests", age: 5 * minutes, step: few, passIn: 3 * time.Hour, change: soonest(10 * minutes), want: waits},
-		"UnluckyLong":  {reason: "a step with some failed requests waits only until its timeout", age: 30 * minutes, step: few, passIn: 3 * time.Hour, change: soonest(-10 * minutes), want: goesOn},
+		"Unlucky":      {reason: "the step waits if the canary could have passed in time but for some failed requests", age: 5 * minutes, step: few, passIn: 3 * time.Hour, change: soonest(4 * minutes), want: waits},
+		"UnluckyLong":  {reason: "a step with some failed requests waits only until its timeout", age: 30 * minutes, step: few, passIn: 3 * time.Hour, change: soonest(-25 * minutes), want: goesOn},
 		"NoData":       {reason: "a step never advances on missing data", age: 5 * minutes, step: v1alpha1.VerdictNoData, passIn: 3 * time.Hour, want: want{Stage: v1alpha1.StageProgressing, Waits: WaitMissingData}},
 		"LongHold":     {reason: "a longer soak time still applies", age: 5 * minutes, step: few, passIn: 3 * time.Hour, change: holds("10m"), want: want{Stage: v1alpha1.StageProgressing, Waits: WaitHold}},
 		"LongHoldOver": {reason: "the step advances when the longer soak time ends", age: 10 * minutes, step: few, passIn: 3 * time.Hour, change: holds("10m"), want: goesOn},
@@ -84,7 +86,7 @@ func TestLowTraffic(t *testing.T) {
 		"LongGap":       {reason: "a metrics outage extends the step by its full duration", age: 45 * minutes, step: few, change: missingFor(20 * minutes), want: waits},
 		"DataAgain":     {reason: "after an outage of unknown length, the step's timeout restarts", age: 45 * minutes, spec: v1alpha1.Analysis{OnTimeout: v1alpha1.OnTimeoutRollback}, step: few, passIn: 20 * minutes, change: lacked(v1alpha1.GateNoData), want: waits},
 		"FewAgain":      {reason: "after an outage of unknown length, the minimum time of a low-traffic step restarts", age: 45 * minutes, step: few, passIn: 3 * time.Hour, change: lacked(v1alpha1.GateNoData), want: waits},
-		"DataSince":     {reason: "the timeout counts from when the data returned", age: 45 * minutes, step: few, passIn: 20 * minutes, change: dataSince(10 * minutes), want: waits},
+		"DataSince":     {reason: "the timeout counts from when the data returned", age: 45 * minutes, spec: v1alpha1.Analysis{Timeout: "30m"}, step: few, passIn: 20 * minutes, change: dataSince(10 * minutes), want: waits},
 		"FewSince":      {reason: "a low-traffic step advances once data has been back for long enough", age: 45 * minutes, step: few, passIn: 3 * time.Hour, change: dataSince(10 * minutes), want: goesOn},
 		"LateSince":     {reason: "the step times out if no verdict comes after the outage either", age: 45 * minutes, spec: v1alpha1.Analysis{OnTimeout: v1alpha1.OnTimeoutRollback}, step: few, change: dataSince(30 * minutes), want: want{Stage: v1alpha1.StageRollingBack, Waits: WaitExposure}},
 		"StayedHeld":    {reason: "a release that halted with enough requests does not advance when traffic drops", age: time.Hour, step: few, passIn: 3 * time.Hour, change: lacked(v1alpha1.GateNoVerdict), want: held},
@@ -199,7 +201,7 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	if asked == nil || asked.WaitingFor != "approval qa 0/1" || asked.Analysis.Verdict != v1alpha1.VerdictUnproven {
 		t.Fatalf("approval is not requested, or the step is not shown as unproven: %+v", asked)
 	}
-	message := "went on without a verdict: too few requests or pods for one within 30m: errors: 0 bad of 3 requests"
+	message := "went on without a verdict: too few requests or pods for one within 10m: errors: 0 bad of 3 requests"
 	if diff := cmp.Diff(message, asked.Release.Gates[0].Message); diff != "" {
 		t.Errorf("the gate says why it has passed: -want, +got:\n%s", diff)
 	}
@@ -215,6 +217,13 @@ func TestUnprovenIsRemembered(t *testing.T) {
 	}
 
 	in.Verdict = nil // A new process has not evaluated the metrics yet.
+	if blind := Decide(in); blind.Waiting.Gate != "samples" {
+		t.Errorf("without a verdict, the step waits for %+v", blind.Waiting)
+	}
+
+	unsure := *proven.Verdict
+	unsure.Step, unsure.Value, unsure.SoonestPass = v1alpha1.VerdictNoFailure, v1alpha1.VerdictNoFailure, time.Time{}
+	in.Verdict = &unsure
 	left := Decide(in)
 	if left.Status == nil || left.Status.Release.UnprovenSteps != 1 || left.Events[0].Reason != "Unproven" {
 		t.Fatalf("the next process does not know that the step has no verdict: %+v", left)

@@ -200,15 +200,19 @@ func (d *draft) startClock() {
 func (d *decider) awaitGates() bool {
 	terms := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas)
 	if d.followsRevert() {
-		terms.Hold, terms.Require = 0, ""
+		terms = terms.WithoutAnalysis()
+		terms.Hold = 0
 	}
-	if terms.Require != "" && d.awaitOutage() {
-		if terms.Require = ""; terms.ReliesOnAnalysis {
+	usesAnalysis := terms.Require != "" || terms.NeedsSamples
+	if usesAnalysis && d.awaitOutage() {
+		terms = terms.WithoutAnalysis()
+		if terms.ReliesOnAnalysis {
 			terms.Hold, terms.Ungated = gate.ImpliedHold, "the analysis has no stable pod to compare with"
 		}
 	}
 	if d.st.Release.VerifiedAt == nil {
-		if terms.Hold == 0 && terms.Require == "" && len(terms.Jobs) == 0 && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) && d.harm() == nil {
+		needsClock := terms.Hold > 0 || terms.Require != "" || terms.NeedsSamples || len(terms.Jobs) > 0
+		if !needsClock && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) && d.harm() == nil {
 			return !d.inPlace || d.awaitExposed() // The next step takes more stable pods.
 		}
 		if !d.awaitExposed() {

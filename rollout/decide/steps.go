@@ -216,7 +216,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 			exposure = gate.Everybody
 		}
 	}
-	t := gate.TermsOf(&s.gates, analysis, exposure)
+	t := gate.TermsOf(&s.gates, analysis, exposure).OfCanary(analysis, p.canaryOf(st, n))
 	if s.appended && t.Ungated != "" {
 		t.Hold, t.Ungated = 0, "" // An appended step needs no implied soak time.
 	}
@@ -227,6 +227,22 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 		t.Hold += briefFailureHold
 	}
 	return t
+}
+
+// canaryOf describes the canary in the current step.
+func (p plan) canaryOf(st *v1alpha1.RolloutStatus, n int32) gate.Canary {
+	index, weight := st.Release.StepIndex, st.Record.DesiredWeight
+
+	// A restart brings a version that has served all along, and may be urgent, as for a new Secret.
+	isRestart := st.Record.Core != "" && st.Record.Core == st.Record.StableCore
+
+	// Each step of a StatefulSet has its own counts, so the last one would wait for the users a second time.
+	hasHadChance := p.stateful && index > 0 && weight == v1alpha1.FullWeight && p.at(index-1).exposure(n, p.sharing) > 0
+
+	return gate.Canary{
+		HasPods:      p.at(index).size(weight, n, p.sharing) > 0,
+		IsLastChance: weight > 0 && p.weightAfter(st, n) == v1alpha1.FullWeight && !isRestart && !hasHadChance,
+	}
 }
 
 // Terms returns what the current step of a Rollout waits for, given the workload's replicas.
@@ -273,7 +289,10 @@ func WeightBefore(spec *v1alpha1.RolloutSpec, weight int32) int32 {
 // WeightAfter returns the weight that follows the current step, in parts per 10,000: the next step's,
 // the current step's if an edit has increased it, or the full weight after the last step.
 func WeightAfter(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) int32 {
-	p, st := planOf(&rollout.Spec, provider).in(&rollout.Status), &rollout.Status
+	return planOf(&rollout.Spec, provider).in(&rollout.Status).weightAfter(&rollout.Status, replicas)
+}
+
+func (p plan) weightAfter(st *v1alpha1.RolloutStatus, replicas int32) int32 {
 	next := st.Release.StepIndex
 	if p.at(next).exposure(replicas, p.sharing) <= st.Record.DesiredWeight {
 		next++

@@ -44,7 +44,9 @@ func (s *Step) analysis(out *Standing) Gate {
 		if value != v1alpha1.VerdictPass { // A Pass may still arrive while the step waits for approval.
 			g.GateStatus = *before
 		}
-	case !meets(value, s.Terms.Require) || isMeasuring(v) || v.IsIdle() || v.IsDeclining() || isIncomparable && v.LooksWorse:
+	case s.awaitsOnlyUsers():
+		s.awaitUsers(out, &g, before)
+	case !meets(value, s.Terms.Require) || s.lacksUsers() || isMeasuring(v) || v.IsIdle() || v.IsDeclining() || isIncomparable && v.LooksWorse:
 		switch {
 		case before == nil:
 			before = &v1alpha1.GateStatus{}
@@ -113,7 +115,7 @@ func (s *Step) awaitVerdict(out *Standing, g *Gate, before *v1alpha1.GateStatus)
 	if v.PassAt.After(s.Now) && v.PassAt.Sub(s.Now) <= maxEstimate {
 		g.Expected = Second(v.PassAt)
 	}
-	low := s.hasLowTraffic(before.Reason, due)
+	low := s.hasLowTraffic(before.Reason, begin)
 	switch {
 	case low && s.Terms.OnLowTraffic == v1alpha1.OnTimeoutAdvance && !isMeasuring(v) && !v.LooksWorse:
 		s.passUnproven(out, g, begin)
@@ -145,12 +147,10 @@ func (s *Step) describe(g *Gate, before *v1alpha1.GateStatus) {
 	case v == nil:
 		g.Reason = before.Reason
 	case v.Step == v1alpha1.VerdictNoData:
-		missing := "missing" + words.Since(v.MissingSince)
 		if g.Reason = before.Reason; g.Reason == "" {
 			g.Reason, g.Deadline = v1alpha1.GateNoData, Second(s.missingSince().Add(s.Terms.Timeout))
 		}
-		g.Message = "needs metrics, " + missing + words.Because(words.Headline(v.Message))
-		g.Wait = Wait{Reason: WaitMissingData, Message: "metrics, " + missing}
+		describeMissing(g, v)
 	default:
 		g.AskedAt, g.Deadline = s.askedAt(before), nil
 		g.Message = "needs more evidence"
@@ -179,6 +179,8 @@ func (s *Step) askedAt(before *v1alpha1.GateStatus) *metav1.Time {
 	switch {
 	case before == nil:
 		return nil
+	case before.Reason == v1alpha1.GateNoUsers:
+		return s.resumedAfterUsers(s.begin(before))
 	case before.Reason != v1alpha1.GateNoData:
 		return before.AskedAt
 	}
@@ -198,10 +200,10 @@ func (s *Step) missingSince() time.Time {
 }
 
 // hasLowTraffic reports whether the metrics are healthy, but even a flawless canary could not pass any
-// of them by due. After due, it is also true for a canary that is still heading for a Pass. It is false
-// if the canary does not get its share of the requests, which is a different problem.
-func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
-	v := s.Verdict
+// of them within the patience since begin. After the timeout, it is also true for a canary that is still heading for
+// a Pass. It is false if the canary does not get its share of the requests, which is a different problem.
+func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, begin time.Time) bool {
+	v, due := s.Verdict, begin.Add(s.Terms.Timeout)
 	if s.Terms.Require != v1alpha1.RequirePass || !meets(v.Step, v1alpha1.RequireNoFailure) || v.IsIdle() || v.IsDeclining() || s.ShareOff != "" {
 		return false
 	}
@@ -209,13 +211,13 @@ func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, due time.Time) bool {
 		// Keep the reason recorded at the timeout, because every later estimate is past due.
 		return lacked == v1alpha1.GateFewRequests
 	}
-	return v.SoonestPass.After(due) || !s.Now.Before(due) && v.PassAt.After(due)
+	return v.SoonestPass.After(begin.Add(s.Terms.Patience)) || !s.Now.Before(due) && v.PassAt.After(due)
 }
 
 // passUnproven passes the gate without a verdict after a soak time with metrics of at least ImpliedHold.
 func (s *Step) passUnproven(out *Standing, g *Gate, begin time.Time) {
 	why := fmt.Sprintf(": too few requests or pods for one within %s%s",
-		words.Span(s.Terms.Timeout), words.Because(words.Headline(s.Verdict.Message)))
+		words.Span(s.Terms.Patience), words.Because(words.Headline(s.Verdict.Message)))
 	until := begin.Add(max(ImpliedHold, s.Terms.Hold))
 	if s.Now.Before(until) {
 		out.wakeAt(until)

@@ -97,6 +97,12 @@ func (g *Gate) Summary() string {
 		}
 		return "The step has timed out"
 	default:
+		if g.Reason == v1alpha1.GateNoUsers {
+			return "Waiting for the new version's first users"
+		}
+		if g.Name == samplesName {
+			return "Waiting for the first samples of the new version"
+		}
 		if g.lacksTraffic {
 			return "Watching for failures, because there is too little traffic for a verdict"
 		}
@@ -131,12 +137,19 @@ func (s *Step) Evaluate() Standing {
 	for i := range s.Terms.Jobs {
 		out.Gates = append(out.Gates, s.job(&out, &s.Terms.Jobs[i], &s.Jobs[i]))
 	}
-	passed := !slices.ContainsFunc(out.Gates, func(g Gate) bool { return g.State != v1alpha1.GatePassed })
+
+	samples, lacksSamples := s.samples(&out)
+	passed := !lacksSamples && !slices.ContainsFunc(out.Gates, func(g Gate) bool { return g.State != v1alpha1.GatePassed })
 	for i := range s.Terms.Approvals {
 		if a := &s.Terms.Approvals[i]; !s.Approvals.IsOfClass(a.Name) {
 			out.Gates = append(out.Gates, s.approval(&out, a, passed))
 		}
 	}
+
+	if lacksSamples {
+		out.Gates = withSamples(out.Gates, samples)
+	}
+
 	return out
 }
 

@@ -12,6 +12,9 @@ const (
 	ImpliedHold = 5 * time.Minute
 	// DefaultTimeout is how long a step waits for its analysis.
 	DefaultTimeout = 30 * time.Minute
+	// defaultPatience is the longest that a step with little traffic plans to wait for a Pass. One without traffic ends
+	// after ImpliedHold, so a longer wait would make a release much slower for having a few more requests.
+	defaultPatience = 10 * time.Minute
 )
 
 // Exposure is how much traffic a step sends to the canary.
@@ -42,9 +45,16 @@ type Terms struct {
 	AwaitPass time.Duration
 	Timeout   time.Duration
 	OnTimeout v1alpha1.TimeoutAction
-	// OnLowTraffic is for a canary that gets too few requests for the verdict.
+	// OnLowTraffic is for a canary that gets too few requests for the verdict within Patience.
 	OnLowTraffic  v1alpha1.TimeoutAction
+	Patience      time.Duration
 	OnMissingData v1alpha1.HoldAction
+	// NeedsSamples is true if the step may not end while the canary has no samples, and NeedsUsers if the canary must
+	// also have served users. See [Terms.OfCanary].
+	NeedsSamples, NeedsUsers bool
+
+	// written has the settings that the step or the analysis sets itself.
+	written v1alpha1.AnalysisGate
 
 	Jobs      []v1alpha1.JobGate
 	Approvals []v1alpha1.ApprovalGate
@@ -63,10 +73,14 @@ func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposu
 		if exposure == Partial {
 			implied = v1alpha1.RequirePass
 		}
+		t.written.Timeout = cmp.Or(item.Timeout, analysis.Timeout)
+		t.written.OnLowTraffic = cmp.Or(item.OnLowTraffic, analysis.OnLowTraffic)
+
 		t.Require = cmp.Or(item.Require, implied)
-		t.Timeout = item.Timeout.Or(analysis.Timeout.Or(DefaultTimeout))
+		t.Timeout = t.written.Timeout.Or(DefaultTimeout)
+		t.Patience = t.Timeout
 		t.OnTimeout = cmp.Or(item.OnTimeout, analysis.OnTimeout, v1alpha1.OnTimeoutHold)
-		t.OnLowTraffic = cmp.Or(item.OnLowTraffic, analysis.OnLowTraffic, v1alpha1.OnTimeoutAdvance)
+		t.OnLowTraffic = cmp.Or(t.written.OnLowTraffic, v1alpha1.OnTimeoutAdvance)
 		t.OnMissingData = analysis.OnMissingData
 		if exposure == Everybody && item.Require == "" {
 			t.AwaitPass = min(ImpliedHold, t.Timeout)
@@ -80,5 +94,45 @@ func TermsOf(gates *v1alpha1.Gates, analysis *v1alpha1.Analysis, exposure Exposu
 			t.Ungated = "the step has no gates and the analysis only reports"
 		}
 	}
+	return t
+}
+
+// Canary describes the new version of a Rollout in one step.
+type Canary struct {
+	HasPods bool
+	// IsLastChance is true if users reach the version in this step, and no later one would keep any of them from it.
+	IsLastChance bool
+}
+
+// OfCanary returns t with what only the steps of a Rollout ask for. analysis is the one that was given to [TermsOf].
+func (t Terms) OfCanary(analysis *v1alpha1.Analysis, c Canary) Terms {
+	if !t.IsEnforced {
+		return t
+	}
+
+	t.NeedsSamples = c.HasPods
+	if t.Require == "" {
+		t.Timeout = analysis.Timeout.Or(DefaultTimeout)
+		t.OnMissingData = analysis.OnMissingData
+		return t
+	}
+
+	if t.written.Timeout == "" && t.OnLowTraffic == v1alpha1.OnTimeoutAdvance {
+		t.Patience = defaultPatience
+	}
+
+	// With Hold or Rollback, a step that needs a Pass cannot end without users anyway, and has to time out.
+	isDecidedByUser := t.written.OnLowTraffic == v1alpha1.OnTimeoutAdvance || t.written.OnLowTraffic != "" && t.Require == v1alpha1.RequirePass
+	t.NeedsUsers = c.IsLastChance && !isDecidedByUser
+
+	return t
+}
+
+// WithoutAnalysis returns t for a step that waits for nothing that metrics show.
+func (t Terms) WithoutAnalysis() Terms {
+	t.Require = ""
+	t.NeedsSamples = false
+	t.NeedsUsers = false
+
 	return t
 }

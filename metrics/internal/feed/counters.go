@@ -15,6 +15,8 @@ import (
 // tooLargePause is how long pods are not read if they have too many series, or the source keeps refusing the query.
 const tooLargePause = 10 * time.Minute
 
+var errNoCounters = &metrics.Error{Failure: metrics.BadQuery, Message: "the source cannot list the counters of a pod"}
+
 // AllCounters returns the comparison of all counters up to due, which is a result of counters.Due. ref identifies the template.
 func (e *Evidence) AllCounters(ref string, config counters.Config, due time.Time) (Tracked[counters.Result], error) {
 	return tracking[counters.Result]{
@@ -52,7 +54,7 @@ func (t *countersTracker) read(ctx context.Context, e *Evidence, due time.Time) 
 func (t *countersTracker) query(ctx context.Context, e *Evidence, due time.Time) error {
 	source, ok := e.source.(metrics.CounterReader)
 	if !ok {
-		return &metrics.Error{Failure: metrics.BadQuery, Message: "the source cannot list the counters of a pod"}
+		return errNoCounters
 	}
 	pods := e.request.comparedPods()
 	owners := metrics.Owners{Namespace: e.request.Namespace, Names: pods.Names()}

@@ -185,6 +185,9 @@ func (w *simulation) Counters(_ context.Context, selector v1alpha1.Selector, own
 	if err != nil {
 		return nil, &metrics.Error{Failure: metrics.BadQuery, Message: err.Error()}
 	}
+	if owners.Workload != "" {
+		return w.usualRequests(parsed.Name(), start, end), nil
+	}
 	var all []metrics.Series
 	for _, owner := range owners.Names {
 		s := metrics.Series{Owner: owner, Labels: labels(parsed.Name(), owner)}
@@ -196,6 +199,23 @@ func (w *simulation) Counters(_ context.Context, selector v1alpha1.Selector, own
 		}
 	}
 	return all, nil
+}
+
+// usualRequests returns the requests of the whole workload before the release, which have had the same rate for days.
+func (w *simulation) usualRequests(series string, start, end time.Time) []metrics.Series {
+	if series != totalSeries {
+		return nil
+	}
+
+	const age = 7 * 24 * time.Hour
+
+	s := metrics.Series{Owner: stableName, Labels: labels(series, stableName)}
+	for at := start; !at.After(end); at = at.Add(time.Minute) {
+		requests := math.Floor(w.rate * at.Sub(begin.Add(-age)).Seconds())
+		s.Samples = append(s.Samples, metrics.Sample{Time: at, Value: requests})
+	}
+
+	return []metrics.Series{s}
 }
 
 // shares is the fraction of requests in each latency bucket, fastest first.

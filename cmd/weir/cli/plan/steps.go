@@ -108,6 +108,8 @@ func (s *Step) end(gates []gate.Gate) {
 		case g.State == v1alpha1.GateFailed:
 			s.End, s.Message = EndRolledBack, g.Message
 			return
+		case g.Reason == v1alpha1.GateNoUsers:
+			waits = true // That has no timeout.
 		case g.Reason != "" && s.Lasts.Duration >= s.timeout:
 			// A gate without a reason is not blocked. It passes later, without a verdict.
 			s.End, s.Message = EndHeld, "the analysis "+g.Message

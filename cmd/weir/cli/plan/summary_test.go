@@ -54,7 +54,10 @@ func TestShareOfSharedService(t *testing.T) {
 
 func TestProbesCostEachPod(t *testing.T) {
 	lasts := func(pods int32, m v1alpha1.Metric, list ...metrics.Probe) time.Duration {
-		r := rollout(func(s *v1alpha1.RolloutSpec) { s.Steps[0].Replicas = new(intstr.FromInt32(pods)) })
+		r := rollout(func(s *v1alpha1.RolloutSpec) {
+			s.Steps[0].Replicas = new(intstr.FromInt32(pods))
+			s.Analysis.Timeout = "30m" // The step waits for its Pass.
+		})
 		templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{m}}}}
 		p := newPlanner(r, templates, Service{Rate: 8, Baseline: DefaultBaseline, Replicas: 6, Scrape: DefaultScrape, Probes: list})
 		p.skipsMetrics = true
@@ -84,5 +87,44 @@ func TestWarmUpStepLastsTwoScrapes(t *testing.T) {
 		if got, err := p.plan(t.Context()); err != nil || got.Steps[0].Lasts.Duration != want {
 			t.Errorf("with a scrape every %s: got %+v and %v, want a first step of %s", scrape, got, err, want)
 		}
+	}
+}
+
+// TestQuietServices plans the steps that init prints for a service with a few requests a minute.
+func TestQuietServices(t *testing.T) {
+	lasts := func(perMinute float64) time.Duration {
+		r := rollout(func(s *v1alpha1.RolloutSpec) {
+			s.Steps = []v1alpha1.Step{{Weight: new(intstr.FromInt32(50))}, {Weight: new(intstr.FromInt32(100)), Gates: &v1alpha1.Gates{Hold: "5m"}}}
+		})
+		templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{errorRate("")}}}}
+		p := newPlanner(r, templates, Service{Rate: perMinute / 60, Baseline: DefaultBaseline, Replicas: 2, Scrape: DefaultScrape})
+		p.skipsMetrics = true
+
+		plan, err := p.plan(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if end := plan.Steps[0].End; end != EndPassed && end != EndUnproven {
+			t.Fatalf("at %g requests a minute, the first step ends as %s", perMinute, end)
+		}
+
+		return plan.Lasts.Duration
+	}
+
+	if got := lasts(0.05); got > 11*time.Minute {
+		t.Errorf("a service without users takes %s, want 10m", got)
+	}
+	if got := lasts(0.2); got < 100*time.Minute {
+		t.Errorf("a service whose tenth user comes after 100 minutes takes %s", got)
+	}
+
+	shortest := 30 * time.Minute
+	for _, perMinute := range []float64{1, 2, 3, 4, 6, 9, 12, 30} {
+		got := lasts(perMinute)
+		t.Logf("%g requests a minute: %s", perMinute, got)
+		if got > 30*time.Minute || got > shortest*8/5 {
+			t.Errorf("%g requests a minute take %s, and fewer took %s", perMinute, got, shortest)
+		}
+		shortest = min(shortest, got)
 	}
 }

@@ -1,0 +1,68 @@
+package feed
+
+import (
+	"context"
+	"slices"
+
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/metrics/tally"
+)
+
+// Targets describes the latest scrapes of one version's pods.
+type Targets struct {
+	// Successes is the highest number of successful scrapes of one target.
+	Successes int
+	// FailingJob names a job that finds the pods, but can scrape none of them. HasFailingJob is true if there is one.
+	FailingJob    string
+	HasFailingJob bool
+	// IsByService is true if the source finds the pods through a Service, as a ServiceMonitor does.
+	IsByService bool
+}
+
+// RecentTargets returns the scrapes of a version's pods in the last tally.Grace.
+func (e *Evidence) RecentTargets(of tally.Version) (Targets, error) {
+	return get(e, [2]any{"targets", of}, func(ctx context.Context) (Targets, error) {
+		r := &e.request
+
+		// Before the start, a pod of the same name may have run another version.
+		from := tally.Later(r.Now.Add(-tally.Grace), r.Start)
+
+		up, err := e.source.Counters(ctx, "up", ownersOf(r.pods(of), MaxPods), from, r.Now)
+
+		return targetsOf(up), err
+	})
+}
+
+func targetsOf(up []metrics.Series) Targets {
+	var t Targets
+	scraped := map[string]bool{}
+	for _, series := range up {
+		successes := 0
+		for _, sample := range series.Samples {
+			if sample.Value == 1 {
+				successes++
+			}
+		}
+
+		t.Successes = max(t.Successes, successes)
+		if successes > 0 {
+			scraped[series.Labels["job"]] = true
+		}
+	}
+
+	failing := slices.IndexFunc(up, func(s metrics.Series) bool { return !scraped[s.Labels["job"]] })
+	if failing >= 0 {
+		t.FailingJob = up[failing].Labels["job"]
+		t.HasFailingJob = true
+	}
+
+	t.IsByService = slices.ContainsFunc(up, namesService)
+
+	return t
+}
+
+// namesService reports whether a target has the label in which Prometheus Operator, or one of Prometheus' sample
+// configurations, puts the name of the Service that led to it.
+func namesService(up metrics.Series) bool {
+	return up.Labels["service"] != "" || up.Labels["kubernetes_name"] != ""
+}
