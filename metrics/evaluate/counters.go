@@ -41,9 +41,6 @@ func (e *evaluation) allCounters(template metrics.Template, metric v1alpha1.Metr
 		return e.errorOutcome(err)
 	}
 	o := e.countersOutcome(s, metric.Role)
-	if len(config.Promoted) == 0 && len(config.Work) == 0 { // No counter can hold this release.
-		o.wait = evidence.Wait{}
-	}
 	if o.next, o.newest = due.Add(counters.Interval), tally.Later(r.Start, s.Done); s.IsReading {
 		o.next = r.Now.Add(initialInterval)
 	}
@@ -106,10 +103,10 @@ func (e *evaluation) compareCounters(found *counters.Result, role v1alpha1.Metri
 	o.counters = &v1alpha1.CanaryCounters{Release: r.Release, Differences: found.Differences}
 	// One pod must do if no other will ever be compared.
 	isOnlyPod := e.isLastSplit() && !r.CanAddPod && found.WarmPods >= min(2, cmp.Or(r.CanaryReplicas, len(r.CanaryPods)))
-	report := countersReport{Result: found, isFirst: len(r.PromotedCounters) == 0 && role != v1alpha1.RoleAdvisory}
+	report := countersReport{Result: found}
 	for _, f := range found.Findings {
 		isProven := f.Strength == counters.Proven || f.Strength == counters.OnePod && isOnlyPod
-		mayHold := f.IsHarm() && role != v1alpha1.RoleAdvisory && (f.Kind == counters.Work || !report.isFirst)
+		mayHold := f.IsHarm() && role != v1alpha1.RoleAdvisory
 		switch id, isAccepted := e.identify(v1alpha1.FindingCounter, f.Name); {
 		case isAccepted:
 		case isProven && mayHold:

@@ -80,11 +80,13 @@ func TestCounters(t *testing.T) {
 		"TenTimes":     {counters: list{counterAt(1, 10, "errors_total")}, doubt: "errors_total"},
 		"FewerErrors":  {counters: list{counterAt(1, 0, "errors_total")}},
 		"SlowScrapes":  {counters: list{logs}, edits: edits{func(c *countersRelease) { c.scrape = 60 }}, doubt: logged},
-		"FirstRelease": {counters: list{logs}, edits: edits{first}, notice: firstRelease},
+		"FirstRelease": {counters: list{logs}, edits: edits{first}, doubt: logged},
 		"Advisory":     {counters: list{logs}, edits: edits{func(c *countersRelease) { c.metric().Role = v1alpha1.RoleAdvisory }}, notice: logged},
 		"Ignored": {counters: list{logs}, edits: edits{func(c *countersRelease) {
 			c.metric().Counters = &v1alpha1.CountersMetric{Ignore: []v1alpha1.Selector{logged}}
 		}}},
+		"FirstRare":       {counters: list{counterAt(0, 0.1, "errors_total")}, edits: edits{first}, doubt: "errors_total"},
+		"FirstSlowStart":  {counters: list{counterBy(logs.labels, 0, func(_ int, age float64) float64 { return 5 * math.Exp(-age/500) })}, edits: edits{first}, notice: "not proven"},
 		"AsBefore":        {counters: list{logs}, edits: edits{remember(v1alpha1.CounterDifference{Name: logged, PeakPerHour: 2500})}},
 		"MoreThanBefore":  {counters: list{logs}, edits: edits{remember(v1alpha1.CounterDifference{Name: logged, PeakPerHour: 300})}, doubt: logged},
 		"Fading":          {counters: list{counterBy(logs.labels, 0, func(_ int, age float64) float64 { return 50 * math.Exp(-age/60) })}, notice: "not proven"},
@@ -161,18 +163,29 @@ func TestCountersExtendLastStep(t *testing.T) {
 	}
 }
 
-func TestCountersDelayOnlyWhatTheyCanHold(t *testing.T) {
-	for _, hasWork := range []bool{false, true} {
-		c := newCountersRelease(1, 2, counterAt(1, 1, "jobs_total"), counterAt(0, 1, "errors_total"))
+// TestCountersInFirstRelease checks that a worker that fails every job is held before its step ends, whatever its soak time.
+func TestCountersInFirstRelease(t *testing.T) {
+	for seed := range uint64(20) {
+		c := newCountersRelease(seed, 2, counterAt(5, 0, "jobs_completed_total"), counterAt(0, 5, "jobs_failed_total"))
 		c.scale(2)
 		c.request.PromotedCounters = nil
-		if withRatio(c); hasWork {
-			withWork(c)
+
+		v := c.step(t, 0)
+		if took := c.request.Now.Sub(begin); !strings.Contains(v.Doubt, "jobs_failed_total") || v.Value == v1alpha1.VerdictPass || took > 7*time.Minute {
+			t.Errorf("seed %d: got %s with the doubt %q after %s, want a hold within 7 minutes", seed, v.Value, v.Doubt, took)
 		}
-		c.step(t, 0)
-		if took := c.request.Now.Sub(begin); (took > 0) != hasWork || took > 4*time.Minute {
-			t.Errorf("with counters.work %t: a first release waited for %s", hasWork, took)
-		}
+	}
+}
+
+// TestCountersBeforeStep checks that counters raise a doubt while the step is not verified.
+func TestCountersBeforeStep(t *testing.T) {
+	c := newCountersRelease(1, 2, counterAt(1, 1, "jobs_total"), counterAt(0, 1, "errors_total"))
+	c.scale(2)
+	c.request.StepStart, c.request.Now = time.Time{}, after(360)
+
+	v := verdictOf(t, c.evaluator, c.request)
+	if len(v.Findings) != 1 || v.Findings[0].Type != v1alpha1.FindingCounter || v.Doubt == "" {
+		t.Errorf("got the doubt %q about %+v, want one about a counter", v.Doubt, v.Findings)
 	}
 }
 

@@ -244,10 +244,12 @@ func (s *noisyService) release(t testing.TB, failing float64, stops bool) (doubt
 // noisyFigures holds shares of releases in percent, and the minutes that good ones waited on average.
 type noisyFigures struct {
 	heldForTrouble, heldForWork, noticed, found, foundStop, waited float64
+	// These are about first releases. foundFirstTotal is for a version that fails everything.
+	heldFirst, foundFirst, foundFirstTotal, waitedFirst float64
 }
 
-// simulate releases two good versions of each service, and then the bad ones. It counts the second good one, which
-// knows least about young pods.
+// simulate releases two good versions of each service, and then the bad ones. Of all later releases, the second
+// knows least about young pods. In the end, it forgets them all, and tries bad first releases.
 func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigures) {
 	t.Helper()
 	count := func(share *float64, is bool) {
@@ -258,7 +260,10 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 	for seed := first; seed < first+services; seed++ {
 		r := rand.New(rand.NewPCG(seed, uint64(k.maxPods)))
 		s := &noisyService{kind: k, random: r, profiles: newProfiles(r), pods: k.minPods + r.IntN(k.maxPods-k.minPods+1)}
-		s.release(t, 0, false)
+		doubt, _ := s.release(t, 0, false)
+		count(&f.heldFirst, doubt != "")
+		f.waitedFirst += max(0, s.waited.Minutes()) / float64(services)
+
 		doubt, hasNotice := s.release(t, 0, false)
 		count(&f.heldForTrouble, strings.Contains(doubt, "errors_total"))
 		count(&f.noticed, hasNotice)
@@ -271,6 +276,12 @@ func (k noisyKind) simulate(t testing.TB, first, services uint64) (f noisyFigure
 			doubt, _ = s.release(t, 0, true)
 			count(&f.foundStop, strings.Contains(doubt, noisyWork))
 		}
+
+		s.promoted, s.settings = nil, nil
+		doubt, _ = s.release(t, k.failing, false)
+		count(&f.foundFirst, strings.Contains(doubt, noisyTrouble))
+		doubt, _ = s.release(t, 1, false)
+		count(&f.foundFirstTotal, strings.Contains(doubt, noisyTrouble))
 	}
 	return f
 }
@@ -280,6 +291,9 @@ func (k noisyKind) check(t testing.TB, f noisyFigures, slack float64) {
 	t.Helper()
 	if f.heldForTrouble > 3+slack || f.heldForWork > 1+slack || f.noticed > 30+slack || f.found < k.found-slack || k.isWorker && f.foundStop < 90-slack {
 		t.Errorf("%s misses a target: %+v", k.name, f)
+	}
+	if f.heldFirst > 3+slack || f.foundFirstTotal < 90-slack {
+		t.Errorf("%s misses a target for first releases: %+v", k.name, f)
 	}
 }
 
@@ -303,6 +317,10 @@ func BenchmarkCounters(b *testing.B) {
 			b.ReportMetric(f.heldForTrouble, "%held-for-trouble")
 			b.ReportMetric(f.noticed, "%noticed")
 			b.ReportMetric(f.waited, "minutes-waited")
+			b.ReportMetric(f.heldFirst, "%first-held")
+			b.ReportMetric(f.waitedFirst, "first-minutes-waited")
+			b.ReportMetric(f.foundFirst, "%first-found")
+			b.ReportMetric(f.foundFirstTotal, "%first-found-total")
 			if b.ReportMetric(f.found, "%found"); k.isWorker {
 				b.ReportMetric(f.heldForWork, "%held-for-work")
 				b.ReportMetric(f.foundStop, "%found-stop")

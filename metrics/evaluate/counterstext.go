@@ -11,7 +11,6 @@ import (
 
 const (
 	onlySideBySide = "counters are compared only while both versions serve"
-	firstRelease   = "such counters can hold a release only after a first promotion"
 	// maxListedCounters is the number of counters that a message names.
 	maxListedCounters = 3
 )
@@ -26,21 +25,15 @@ type countersReport struct {
 	holding, harmful, suspected, inOnePod, others []counters.Finding
 	// isOverdue is true if the release may soon go on despite a suspicion.
 	isOverdue bool
-	// isFirst is true if trouble cannot hold the release for lack of earlier canaries.
-	isFirst bool
 }
 
 // describe returns o with its message and notices. Their subjects are fixed, because outsiders may name counters.
 func (r countersReport) describe(o outcome) outcome {
-	caveat := ""
-	if r.isFirst {
-		caveat = "; " + firstRelease
-	}
 	switch {
 	case len(r.holding) > 0:
 		o.message = listRates(r.holding)
 	case len(r.harmful) > 0:
-		o.message = listRates(r.harmful[:1]) + caveat
+		o.message = listRates(r.harmful[:1])
 	case len(r.suspected) > 0:
 		o.message = "not proven so far: " + listRates(r.suspected)
 	case len(r.inOnePod) > 0:
@@ -53,7 +46,7 @@ func (r countersReport) describe(o outcome) outcome {
 		o.message = fmt.Sprintf("no harm found in the counters (%d compared)", r.Counters)
 	}
 	if len(r.harmful) > 0 {
-		o = o.noticing("HarmfulCounters", listRates(r.harmful)+caveat)
+		o = o.noticing("HarmfulCounters", listRates(r.harmful))
 	}
 	if len(r.inOnePod) > 0 {
 		o = o.noticing("CountersOfOnePod", "in only one pod: "+listRates(r.inOnePod))

@@ -71,6 +71,13 @@ func TestRecordings(t *testing.T) {
 			case r.End-r.Steps[0].At > passLimit.Seconds() && (passed == 0 || passed > passLimit):
 				t.Errorf("passed after %s, want a pass within %s", passed, passLimit)
 			}
+			if r.Right == "pass" {
+				first := *r
+				first.PromotedCounters = nil
+				if _, stopped := first.replay(t); stopped > 0 {
+					t.Errorf("as a first release, a good version was stopped after %s", stopped)
+				}
+			}
 			if !r.removeProbeFilters() {
 				return
 			}

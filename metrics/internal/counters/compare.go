@@ -115,7 +115,14 @@ func (l *layout) compare(c Counter, g grid, result *Result) {
 	d := v1alpha1.CounterDifference{Name: c.Name, Trouble: c.Kind == Trouble}
 	l.grid(g, r, &l.maxLoad).level()
 	d.PeakPerHour = int64(math.Ceil(l.peak(g) * time.Hour.Seconds()))
-	report(l.higher(g, earlier), false)
+
+	higher := l.higher(g, earlier)
+	mustBeSteady := c.Kind == Trouble && len(l.table.config.Promoted) == 0 && higher.strength >= OnePod
+	if mustBeSteady && !l.isSteady(l.grid(g, r, nil), higher.from) {
+		higher.strength = Suspected
+	}
+	report(higher, false)
+
 	if d.Lower = c.Kind != Trouble && l.wasEverLower(l.grid(g, r, &l.minLoad)); d.Lower && !wasLower {
 		report(l.lower(g), true)
 	}
