@@ -69,7 +69,7 @@ type RolloutStatus struct {
 	// +kubebuilder:validation:MaxItems=10
 	Pushes []Push `json:"pushes,omitempty"`
 	// promotedCounters holds release.counters of the latest promoted releases, newest first. It shows
-	// what is normal for new pods. While it is empty, only counters.work can hold a release.
+	// what is normal for new pods. While it is empty, only trouble that does not fade holds a release.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=3

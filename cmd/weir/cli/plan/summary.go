@@ -57,7 +57,7 @@ func Summary(ctx context.Context, rollout *v1alpha1.Rollout, templates []metrics
 		text += "; if " + Percent(service.Baseline) + " of the requests usually fail, the analysis " + strings.Join(found, ", and ")
 	}
 	if slices.ContainsFunc(templates, func(t metrics.Template) bool { return slices.ContainsFunc(t.Spec.Metrics, IsRequiredCounters) }) {
-		text += "; after the first promotion, a version is held if a counter of errors more than triples"
+		text += "; a version is held if a counter of errors more than triples"
 	}
 	return text, true, nil
 }

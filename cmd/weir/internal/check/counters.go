@@ -6,7 +6,6 @@ import (
 
 	"github.com/weir-dev/weir/apis/plaintext"
 	"github.com/weir-dev/weir/apis/v1alpha1"
-	"github.com/weir-dev/weir/cmd/weir/cli/plan"
 	"github.com/weir-dev/weir/cmd/weir/internal/discovery"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/exporters"
@@ -37,9 +36,6 @@ func (c *checker) counters(ctx context.Context, s *source, m v1alpha1.Metric) (v
 	if idle := idleWork(m.Counters, all.Counters); len(idle) > 0 {
 		return warn, "counters.work cannot show that work stops, because the pods have not counted " + plaintext.Line(plaintext.List(idle, len(idle))) +
 			": correct the name and labels, or check again after such work; " + message
-	}
-	if plan.IsRequiredCounters(m) && len(c.Rollout.Status.PromotedCounters) == 0 {
-		message += "; trouble holds a release only after one has been promoted with this metric"
 	}
 	return pass, message
 }

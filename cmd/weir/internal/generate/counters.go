@@ -86,7 +86,7 @@ func (g *generator) withoutRequests(ctx context.Context, s exporters.Snapshot, h
 		found += ". If they do serve users, add a Service or send some requests, and run init again"
 	}
 	g.note("%s, so this is an analysis for a worker (docs/workloads/consumers.md): %s", why, found)
-	g.note("A held worker keeps taking jobs until you abort its release")
+	g.note("A held worker loses its new pods until you accept the finding or abort the release")
 	return nil
 }
 
