@@ -68,10 +68,18 @@ func (d *description) hasStaleShares() bool {
 			d.waiting.Reason != WaitPods && d.shares().Configured != d.st.Exposure.Configured
 	}
 	lasts := d.st.Release.VerifiedAt != nil || d.harm() != nil || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
-	if !d.routed || !d.stage.GoesUp() || !lasts {
+	if !d.stage.GoesUp() {
 		return false
 	}
+
 	was, is := d.st.Exposure, d.shares()
+	if !d.routed {
+		// The status update of a decrease precedes the writes to Services and pods, and so has the old share.
+		return (d.switched && lasts || d.st.Record.Lowered) && was.Configured != is.Configured
+	}
+	if !lasts {
+		return false
+	}
 	if d.sharedCallers && !d.in.Fresh { // The caches do not have the endpoints of the user's Services.
 		podsChanged := d.st.Canary.AvailableReplicas != d.available || d.st.Stable.AvailableReplicas != d.stablePods()
 		rewritten := d.in.Route != nil && d.in.Route.Weight != d.st.Record.DesiredWeight
