@@ -69,8 +69,9 @@ func SetExposure(r *metrics.Request, rollout *v1alpha1.Rollout) {
 	if t := status.Release.ResumedAt; wasHeld && t != nil {
 		r.ResumedAt = t.Time
 	}
-	if wasHeld && r.ResumedAt.IsZero() || status.Traffic.Provider != v1alpha1.ProviderKubernetes && slices.ContainsFunc(gates, gate.WasHarm) || slices.ContainsFunc(gates, gate.IsSkew) {
-		// The hold has taken the canary's traffic, which changes its levels and its throughput.
+	isHeld := slices.ContainsFunc(gates, gate.WasHarm) && !rollout.Spec.IsStatefulSet()
+	if isHeld || wasHeld && r.ResumedAt.IsZero() {
+		// The hold has taken the canary's traffic or its pods, which changes its levels and its throughput.
 		r.Templates = withAdvisory(r.Templates, v1alpha1.MetricGauge, v1alpha1.MetricCondition)
 	}
 }

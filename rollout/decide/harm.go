@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -10,8 +11,8 @@ import (
 )
 
 // A release whose canary looks harmful is held until a person decides. A gate in the status records that,
-// and outlasts every interruption of the step. The canary keeps its pods, and has routed traffic only while
-// nothing else serves.
+// and outlasts every interruption of the step. The canary of a Deployment then serves only while nothing else
+// does: it loses its weight and, if that does not keep all work from it, its pods.
 
 // harm returns the gate that holds the release because the canary looks harmful, or nil.
 func (o *observation) harm() *gate.Gate {
@@ -25,13 +26,48 @@ func (o *observation) harm() *gate.Gate {
 // isShielded reports whether the canary must have no traffic because it looks harmful.
 func (o *observation) isShielded() bool { return o.shielded && o.harm() != nil && !o.isOnlyServer() }
 
+// harmsThroughPods reports whether a canary that looks harmful gets work at any weight, and so can only be stopped by
+// removing its pods. A StatefulSet is left out, because its pods would have to restart with the stable version.
+func (o *observation) harmsThroughPods() bool { return !o.pinsAll && !o.stateful && o.harm() != nil }
+
+// removesPods reports whether the canary must have no pods because it looks harmful. It gets them back during an
+// outage of stable, but not while stable starts after a scale to zero.
+func (o *observation) removesPods() bool {
+	if !o.harmsThroughPods() || o.fallback() == fallbackCanary {
+		return false
+	}
+	return !o.isStableDown() || o.awaitsStart()
+}
+
 // findHarm is like harm, but also considers the verdict and the spec.
 func (o *observation) findHarm() *gate.Gate {
-	v := o.stepVerdict()
+	v := cmp.Or(o.stepVerdict(), o.earlyDoubt())
 	if o.harm() == nil && (o.stage != v1alpha1.StageProgressing || v == nil || v.Doubt == "" && !v.LooksWorse) {
 		return nil
 	}
-	return o.plannedGates().Harm()
+
+	step := o.plannedGates()
+	step.Verdict = v
+	return step.Harm()
+}
+
+// earlyDoubt returns the verdict if counters look harmful before the step is verified, and nil otherwise. They are
+// compared per pod, so unlike other doubts, they do not assume that the canary has the step's share.
+func (o *observation) earlyDoubt() *gate.Verdict {
+	v := o.verdict
+	if v == nil || v.Doubt == "" || o.st.Release.VerifiedAt != nil {
+		return nil
+	}
+
+	isCounter := func(f v1alpha1.Finding) bool { return f.Type == v1alpha1.FindingCounter }
+	if !slices.ContainsFunc(v.Findings, isCounter) || slices.ContainsFunc(v.Findings, o.isAccepted) {
+		return nil // A verdict with an accepted finding is older than the acceptance.
+	}
+	return v
+}
+
+func (o *observation) isAccepted(f v1alpha1.Finding) bool {
+	return slices.ContainsFunc(o.st.Release.Accepted, func(a v1alpha1.Acceptance) bool { return slices.Contains(a.Findings, f) })
 }
 
 // plannedGates returns the result of gateStep for the terms that the current step asks for.
@@ -128,6 +164,10 @@ func (d *decider) awaitDecision() {
 	if g == nil || d.needLive {
 		return
 	}
+	if d.st.Record.Asleep && d.removesPods() && d.stableAvailable > 0 && !d.hasTooFewReplicas() {
+		d.edit().Record.Asleep = false // A later loss of the stable pods is an outage.
+	}
+
 	isPreparing := d.waiting.Reason == WaitPin // Each new process fences the Services.
 	if d.stopDeadline(); d.isSuspended() || d.isWithheldByPolicy() && !isPreparing || d.waitsFor(WaitScaledToZero, WaitRejected) {
 		return
@@ -156,16 +196,14 @@ func (d *description) describeHarm(r *report) {
 	}
 	switch {
 	case d.hasTooFewReplicas(), d.isWithheldByPolicy():
-	case d.isSkewedWithoutRoute():
-		r.add("Without a route, Weir removes the canary's pods while stable can serve")
 	case d.stateful:
 		r.add("Its pods keep serving")
 	case !d.shielded:
-		r.add("Without a route, its pods keep serving")
+		r.add("Without a route, Weir removes the canary's pods while stable can serve")
 	case !d.st.Record.Lowered || d.fallback() == fallbackCanary:
 		r.add("It may have traffic only until stable has a pod again")
 	case d.sharedCallers:
-		r.add("Weir sets its weight to 0 and keeps its pods. Other callers still reach them, because otherCallers is Shared")
+		r.add("Weir sets its weight to 0 and removes its pods, because otherCallers is Shared")
 	default:
 		r.add("Weir sets its weight to 0 and keeps its pods")
 	}

@@ -8,19 +8,11 @@ import (
 )
 
 // If the versions ask for each other's files, the release is held as if the canary looked harmful. But the split is
-// at fault, so a canary without a route loses its pods, and other steps let the version start over.
+// at fault, so other steps let the version start over.
 
 // isSkewed reports whether the release is held for version skew.
 func (o *observation) isSkewed() bool {
 	return o.stage == v1alpha1.StageProgressing && slices.ContainsFunc(o.st.Release.Gates, gate.IsSkew)
-}
-
-// isSkewedWithoutRoute reports whether version skew lasts as long as the canary has pods.
-func (o *observation) isSkewedWithoutRoute() bool { return !o.shielded && o.isSkewed() }
-
-// removesPods reports whether the canary loses its pods to end version skew. It keeps them during an outage of stable.
-func (o *observation) removesPods() bool {
-	return o.isSkewedWithoutRoute() && o.fallback() != fallbackCanary && !o.isStableDown()
 }
 
 // hasNewStepsAfterSkew reports whether the steps were edited after they caused version skew. The release cannot
@@ -64,3 +56,6 @@ func (o *observation) skewNotices() []v1alpha1.Notice {
 	}
 	return []v1alpha1.Notice{{Subject: "VersionSkew", Message: gate.SkewCause + ". " + o.skewRemedy()}}
 }
+
+// isSkewedWithoutRoute reports whether version skew lasts as long as the canary has pods.
+func (o *observation) isSkewedWithoutRoute() bool { return !o.shielded && o.isSkewed() }
