@@ -130,7 +130,7 @@ func (d display) show() {
 // showVerdict writes the release's latest verdict, if there is one. A canary that has lost its traffic because it
 // looks harmful keeps the verdict that shows why.
 func (d display) showVerdict() {
-	isKept := (d.isShielded() || d.isSkewedWithoutRoute()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
+	isKept := (d.isShielded() || d.harmsThroughPods()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
 	if v := d.verdict; v != nil && !isKept {
 		a := &d.out.edit().Analysis
 		d.out.recordNotices()

@@ -56,6 +56,3 @@ func (o *observation) skewNotices() []v1alpha1.Notice {
 	}
 	return []v1alpha1.Notice{{Subject: "VersionSkew", Message: gate.SkewCause + ". " + o.skewRemedy()}}
 }
-
-// isSkewedWithoutRoute reports whether version skew lasts as long as the canary has pods.
-func (o *observation) isSkewedWithoutRoute() bool { return !o.shielded && o.isSkewed() }
