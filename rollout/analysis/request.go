@@ -14,6 +14,9 @@ type Observation struct {
 	// Replicas is the size of the workload.
 	Replicas               int32
 	StablePods, CanaryPods []string
+	// StatefulPods are the replicas of a StatefulSet at the time Now. They matter only until its step is verified.
+	StatefulPods []decide.Pod
+	Now          time.Time
 	// Services are those whose requests are counted by version.
 	Services []providers.Pair
 	// IsRouted is true if a route splits the traffic, and IsSticky if the user's own configuration keeps
@@ -24,11 +27,15 @@ type Observation struct {
 }
 
 // NewRequest returns the request that compares the versions of the latest release. For a StatefulSet, ok is
-// false until the pods of the step are available.
+// false while no updated pod can be judged.
 func NewRequest(rollout *v1alpha1.Rollout, templates []metrics.Template, o Observation) (r metrics.Request, ok bool) {
 	spec, status := &rollout.Spec, &rollout.Status
-	if spec.IsStatefulSet() {
+	switch {
+	case !spec.IsStatefulSet():
+	case status.Release.VerifiedAt != nil:
 		r, ok = StepSubject(rollout, templates, o.StablePods, o.CanaryPods)
+	default:
+		r, ok = interimSubject(rollout, templates, o)
 	}
 	if !ok {
 		r, ok = Subject(rollout, templates), !spec.IsStatefulSet()

@@ -55,9 +55,13 @@ func StepSubject(rollout *v1alpha1.Rollout, templates []metrics.Template, stable
 	subject = Subject(rollout, templates)
 	Step{
 		Start: status.Release.VerifiedAt.Time, UpdatedAfter: updatedAfter(rollout), Stable: stable, Updated: updated,
-		Count: len(decide.Exposures(&rollout.Spec, status.Record.Replicas, v1alpha1.ProviderKubernetes)),
+		Count: countSteps(rollout),
 	}.Apply(&subject)
 	return subject, true
+}
+
+func countSteps(rollout *v1alpha1.Rollout) int {
+	return len(decide.Exposures(&rollout.Spec, rollout.Status.Record.Replicas, v1alpha1.ProviderKubernetes))
 }
 
 // updatedAfter returns the end of the stable version's past. That is the start of the release, or of earlier

@@ -56,6 +56,8 @@ type Pod struct {
 	Created, Deleted time.Time
 	// Started is when the pod last started a container.
 	Started time.Time
+	// AvailableAt is when a ready pod became available, or will.
+	AvailableAt time.Time
 	// Ready and Available are false for a terminating pod.
 	Ready, Available, Terminating bool
 	// Token is the fencing token, or 0.

@@ -201,6 +201,7 @@ func statefulFacts(set *appsv1.StatefulSet, pods []corev1.Pod, now time.Time) de
 			p.Terminating, p.Deleted = true, at.Time
 		} else if h := historyOf(pod); h.ready {
 			p.Ready, p.Available = true, minReady == 0 || now.Sub(h.since) >= minReady
+			p.AvailableAt = h.since.Add(minReady)
 		}
 		if at, ok := indexOf(set, pod); ok {
 			facts.Pods[at] = p

@@ -23,6 +23,7 @@
 //	G1  a step ends only when its pods were available and its gates have passed, and only a release
 //	    makes a version stable
 //	G2  a good version does not fail
+//	G3  at rest, no release that has an analysis lets a failing version serve, whatever it waits for
 //	H1  with onFailure Hold, only an abort or a revert rolls pods back
 //	F1  no release begins in a Freeze or without a slot, unless it is expedited
 //	F2  no release updates another pod in a Freeze of all progress, unless it is expedited

@@ -205,6 +205,8 @@ type environment struct {
 	cooperative, repaired bool
 	// lagging keeps Weir from reconciling while pods restart, except in the fault phase. That saves time.
 	lagging bool
+	// compared is the start of the latest comparison, or zero.
+	compared time.Time
 	// judged is the time of the last verdict, and calmAt the start of the recovery phase.
 	judged, calmAt time.Duration
 	fleet          decide.Fleet

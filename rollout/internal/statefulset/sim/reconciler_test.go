@@ -10,6 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics"
+	"github.com/weir-dev/weir/rollout/analysis"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/gate"
@@ -135,6 +137,9 @@ func (r *reconciler) observe() decide.Input {
 				Name: podNames[i], UID: uidOf(p), Revision: cmp.Or(p.label().String(), decide.RolledBackRevision), Created: faults.Epoch.Add(p.created),
 				Ready: p.ready, Available: env.isAvailable(p), Terminating: p.terminating, Token: p.token, Started: faults.Epoch.Add(cmp.Or(p.restarted, p.created)),
 			})
+			if p.ready {
+				list[len(list)-1].AvailableAt = faults.Epoch.Add(p.changed + env.cfg.MinReady)
+			}
 			if p.terminating {
 				list[len(list)-1].Deleted = faults.Epoch.Add(max(p.due, p.changed))
 			}
@@ -155,7 +160,7 @@ func (r *reconciler) observe() decide.Input {
 			Partition: s.partition, CurrentRevision: s.current.String(), Counted: s.pods, CountedUpdated: s.updated, CountedReady: s.ready, Token: s.token,
 			Pods: list[:s.replicas], Condemned: list[s.replicas:], StablePruned: pruned, PinnedRevision: s.pin.template.String(), PinnedFrom: s.pin.from,
 		},
-		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(), Fleet: r.fleet, Health: r.health(),
+		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(list[:s.replicas]), Fleet: r.fleet, Health: r.health(),
 	}
 	if env.cfg.Versioned {
 		r.versions.Observe(&in, env.configFault)
@@ -203,14 +208,33 @@ func (r *reconciler) describe(t template) decide.Set {
 	return g
 }
 
-// analyze returns a verdict once the step has run for half of its soak time.
-func (r *reconciler) analyze() *gate.Verdict {
+// comparisonStart returns since when the controller would compare the pods that r has read, or zero.
+func (r *reconciler) comparisonStart(pods []decide.Pod) time.Time {
+	release := &r.rollout.Status.Release
+	switch {
+	case !r.env.cfg.Analysis || !release.Stage.GoesUp():
+		return time.Time{}
+	case release.VerifiedAt != nil:
+		return release.VerifiedAt.Time
+	}
+
+	errors := metrics.Template{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Type: v1alpha1.MetricRatio}}}}
+	request, ok := analysis.NewRequest(r.rollout, []metrics.Template{errors}, analysis.Observation{StatefulPods: pods, Now: r.Clock()})
+	if !ok {
+		return time.Time{}
+	}
+	return request.Start
+}
+
+// analyze returns a verdict once the comparison has run for half of a soak time.
+func (r *reconciler) analyze(pods []decide.Pod) *gate.Verdict {
 	st := &r.rollout.Status
-	since := st.Release.VerifiedAt
-	if !r.env.cfg.Analysis || since == nil || r.env.Now.Sub(since.Time) < soakTime/2 {
+	since := r.comparisonStart(pods)
+	r.env.compared = since
+	if since.IsZero() || r.env.Now.Sub(since) < soakTime/2 {
 		return nil
 	}
-	r.verdict = gate.Verdict{Release: st.Release.Number, Revision: st.Canary.Revision, StepStart: since.Time, Value: v1alpha1.VerdictPass, Step: v1alpha1.VerdictPass}
+	r.verdict = gate.Verdict{Release: st.Release.Number, Revision: st.Canary.Revision, StepStart: since, Value: v1alpha1.VerdictPass, Step: v1alpha1.VerdictPass}
 	if r.env.cfg.Quality[templateOf(st.Canary.Revision).core()] == failing {
 		r.verdict.Value, r.verdict.Step, r.verdict.Message = v1alpha1.VerdictFail, v1alpha1.VerdictFail, "too many errors"
 		r.env.mayDowngrade = true

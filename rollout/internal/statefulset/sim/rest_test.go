@@ -39,6 +39,7 @@ func (env *environment) CheckRest() {
 	env.checkKept()
 	env.checkRestarted()
 	env.checkHealth()
+	env.checkJudged()
 	st, s := &env.live().Status, env.set.Live()
 	if st.Release.Stage == v1alpha1.StageProgressing && s.template.String() == st.Canary.Revision {
 		env.checkScaling()
@@ -50,6 +51,21 @@ func (env *environment) CheckRest() {
 	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
+		}
+	}
+}
+
+// checkJudged checks G3.
+func (env *environment) checkJudged() {
+	st := &env.live().Status
+	canary := templateOf(st.Canary.Revision)
+	if !env.cfg.Analysis || !st.Release.Stage.GoesUp() || env.cfg.Quality[canary.core()] != failing {
+		return
+	}
+
+	for i := range env.set.Live().replicas {
+		if p := &env.pods.Live()[i]; p.label() == canary && env.isAvailable(p) {
+			env.Violate("G3", "%s fails its requests, and serves in %s", podNames[i], env.Where())
 		}
 	}
 }

@@ -181,10 +181,13 @@ func (env *environment) Breathe() bool {
 	return moved || env.decisions != before
 }
 
-// verdictTime returns when the analysis of the step reports at the latest, or 0.
+// verdictTime returns when the analysis reports at the latest, or 0.
 func (env *environment) verdictTime() time.Duration {
 	if since := env.live().Status.Release.VerifiedAt; since != nil && env.cfg.Analysis {
 		return since.Sub(faults.Epoch) + soakTime
+	}
+	if !env.compared.IsZero() {
+		return env.compared.Sub(faults.Epoch) + soakTime
 	}
 	return 0
 }
