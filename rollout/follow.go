@@ -44,6 +44,7 @@ func (o *observation) subject() metrics.Request {
 	seen := analysis.Observation{
 		Replicas: o.facts.Target.Replicas, IsSticky: o.sticky,
 		StablePods: o.statefulPods(status.Stable.Revision), CanaryPods: o.statefulPods(status.Canary.Revision),
+		StatefulPods: o.input.StatefulSet.Pods, Now: o.input.Now,
 	}
 	if o.provider != nil {
 		seen.IsRouted, seen.Services = true, o.target.Pairs
