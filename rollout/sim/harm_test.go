@@ -17,6 +17,8 @@ type suspicion struct {
 	// doubt and worse set Doubt and LooksWorse in the verdicts on steps with at least the given weight.
 	doubt, worse bool
 	weight       int32
+	// counters makes the doubt one about a counter, which needs no verified step.
+	counters bool
 	// skew makes the doubt one about version skew.
 	skew bool
 	// accepts is the percentage of faults in which a user accepts a finding. others is the number of further
@@ -33,6 +35,7 @@ func harmConfig(rng *rand.Rand) Config {
 	}
 	doubt := rng.IntN(3) > 0
 	c.Suspicion = suspicion{doubt: doubt, worse: !doubt || rng.IntN(2) == 0, weight: []int32{1, 1, 2500, v1alpha1.FullWeight}[rng.IntN(4)]}
+	c.Suspicion.counters = doubt && c.Suspicion.worse
 	return c
 }
 
@@ -84,7 +87,11 @@ func (env *environment) wasAccepted(st *v1alpha1.RolloutStatus) bool {
 // without it.
 func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
 	s := env.cfg.Suspicion
-	if !s.doubt && !s.worse || v.Release%3 == 0 || v.Value == v1alpha1.VerdictFail || v.StepStart.IsZero() || v.WindowEnd.Sub(v.StepStart) < 10*time.Second ||
+	hasEvidence := v.WindowEnd.Sub(v.StepStart) >= 10*time.Second
+	if v.StepStart.IsZero() {
+		hasEvidence = s.counters && env.hasPods(hashNamed(st.Canary.Revision)) && v.WindowEnd.Sub(st.Release.StartTime.Time) >= 10*time.Second
+	}
+	if !s.doubt && !s.worse || v.Release%3 == 0 || v.Value == v1alpha1.VerdictFail || !hasEvidence ||
 		st.Record.DesiredWeight < s.weight || slices.ContainsFunc(st.Release.Gates, gate.IsHarm) {
 		return
 	}
@@ -92,6 +99,9 @@ func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
 		return
 	}
 	v.Findings = []v1alpha1.Finding{{Type: v1alpha1.FindingUncounted, Subject: strconv.Itoa(len(st.Release.Accepted))}}
+	if s.counters {
+		v.Findings[0].Type = v1alpha1.FindingCounter
+	}
 	if v.LooksWorse = s.worse; s.doubt {
 		v.Doubt = "errors: the canary has counted 485 requests where its share should give 634"
 	}
@@ -107,7 +117,7 @@ func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
 // has accepted it.
 func (env *environment) checkDoubt(in *decide.Input, d *decide.Decision) {
 	v, old, now := in.Verdict, &in.Rollout.Status, statusAfter(in, d)
-	if v == nil || v.Doubt == "" || v.Release != old.Release.Number || v.Revision != old.Canary.Revision || old.Release.VerifiedAt == nil || !v.StepStart.Equal(old.Release.VerifiedAt.Time) ||
+	if v == nil || v.Doubt == "" || v.Release != old.Release.Number || v.Revision != old.Canary.Revision || !isCurrentDoubt(v, old) ||
 		d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead || now.Release.Number != v.Release || stageOf(now) != v1alpha1.StageProgressing || now.Release.Revert {
 		return
 	}
@@ -117,6 +127,14 @@ func (env *environment) checkDoubt(in *decide.Input, d *decide.Decision) {
 	if isHeld := slices.ContainsFunc(now.Release.Gates, gate.IsHarm); isHeld != enforced(&in.Rollout.Spec) {
 		env.violate("D1", "release %d is in doubt, and held: %t", v.Release, isHeld)
 	}
+}
+
+// isCurrentDoubt reports whether a doubt is about the step in st. Before that is verified, only counters count.
+func isCurrentDoubt(v *gate.Verdict, st *v1alpha1.RolloutStatus) bool {
+	if at := st.Release.VerifiedAt; at != nil {
+		return v.StepStart.Equal(at.Time)
+	}
+	return v.Findings[0].Type == v1alpha1.FindingCounter
 }
 
 // checkHarm checks D1, D2 and D5 for a status update.
@@ -186,16 +204,18 @@ func (env *environment) checkHarmAtRest() {
 	if env.leader.decision.Waiting.Reason != decide.WaitTimedOut { // L1 checks the other reasons.
 		return
 	}
-	if hasStable && env.routed() && env.cfg.OtherCallers != v1alpha1.OtherCallersShared && st.Exposure.Configured != "0%" {
+	isShared := !env.routed() && !env.cfg.Switched || env.cfg.OtherCallers == v1alpha1.OtherCallersShared
+	if hasStable && (!isShared || !env.hasPods(canary)) && st.Exposure.Configured != "0%" {
 		env.violate("D3", "canary %s has no traffic, and the status shows %s", canary, st.Exposure.Configured)
 	}
 	c, isStopped := env.sets.live().find(canary), env.leader.policy.noGrowth || env.leader.policy.isFull(false) || env.member.MayStop()
-	if isHeldForSkew(st) && !env.routed() && !env.cfg.Switched {
+	if isShared && hasStable {
 		// Replace keeps the canary's pods while stable has less than half of the replicas.
-		if hasStable && env.hasPods(canary) && (st.Record.Capacity != v1alpha1.CapacityReplace || 2*env.sets.live().find(hashNamed(st.Stable.Revision)).available >= n) {
-			env.violate("D3", "canary %s serves beside stable despite version skew: %s", canary, env.objects())
+		isNeeded := st.Record.Capacity == v1alpha1.CapacityReplace && !env.routed() && 2*env.sets.live().find(hashNamed(st.Stable.Revision)).available < n
+		if env.hasPods(canary) && !isNeeded {
+			env.violate("D3", "canary %s looks harmful, and serves beside stable: %s", canary, env.objects())
 		}
-		isStopped = isStopped || hasStable
+		isStopped = true
 	}
 	// A class's approval that has timed out withholds the step's pods, as it did while it was open.
 	isFallback := st.Record.StandIn == st.Canary.Revision
