@@ -47,7 +47,7 @@
 //	H34  S  once the adoption starts, no request reaches the old version, except after a rolling update
 //	D1   W  a doubt holds the release at once, a canary that looks worse never advances unproven, and nothing else holds it as harmful
 //	D2   W  a release that is held as harmful never goes on without a person, and its promotion keeps a record of the hold
-//	D3   S  at rest, its canary has its pods, and routed traffic only if stable has no pod; with version skew, it has pods without a route only while stable is down
+//	D3   S  at rest, its canary serves only if stable has no pod, keeps its pods if they get no work, and the status shows its share
 //	D4   W  a release never forgets what its counters did, and only a promotion passes that on, to three later releases
 //	D5   W  a user who accepts a finding ends the hold for good, but only for that finding in that release, and skips no gate
 //	O1   W  no write moves requests from available pods to a backend without pods

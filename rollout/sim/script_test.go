@@ -128,6 +128,7 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 		"requests":         func(arg func(int) string) { env.few, env.idle = arg(0) == "few", arg(0) == "none" },
 		"looks": func(arg func(int) string) {
 			env.cfg.Suspicion = suspicion{doubt: arg(0) == "doubtful" || arg(0) == "skewed", skew: arg(0) == "skewed", worse: arg(0) == "worse"}
+			env.cfg.Suspicion.counters = arg(1) == "early"
 			if arg(1) == "twice" {
 				env.cfg.Suspicion.others = 1
 			}
