@@ -35,7 +35,7 @@ func TestCounters(t *testing.T) {
 		t.Run(name+"-unchanged", func(t *testing.T) {
 			t.Parallel()
 			s := tc.start(t)
-			for range 1 + 3 { // Trouble cannot hold the first release.
+			for range 1 + 3 { // The first release has no earlier one to learn from.
 				s.expectPromotion()
 			}
 		})
@@ -45,6 +45,10 @@ func TestCounters(t *testing.T) {
 			s.expectCheckWarning("logs", !tc.countsLogs)
 			s.expectPromotion()
 			s.expectHold(tc.fault, tc.counter)
+		})
+		t.Run(name+"-bad-first", func(t *testing.T) {
+			t.Parallel()
+			tc.start(t).expectHold(tc.fault, tc.counter)
 		})
 	}
 }
@@ -98,8 +102,10 @@ func (s *service) expectHold(env []string, counter string) {
 		s.T.Errorf("the status or why does not name %s", counter)
 	}
 	s.Consistently("the hold", 3*sample, held)
-	if len(s.Loads) > 0 { // A held worker keeps taking jobs.
+	if len(s.Loads) > 0 {
 		s.expectShare(0)
+	} else {
+		s.Await("the worker's canary to lose its pods", func(r *v1alpha1.Rollout) bool { return r.Status.Canary.Replicas == 0 })
 	}
 	checkStable()
 	if r := s.Abort(); r.Status.History[0].Result != v1alpha1.ResultAborted {
