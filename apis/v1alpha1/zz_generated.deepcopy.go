@@ -2608,6 +2608,10 @@ func (in *ReleaseStatus) DeepCopyInto(out *ReleaseStatus) {
 	}
 	out.ReleaseChange = in.ReleaseChange
 	out.Command = in.Command
+	if in.UnscrapedSince != nil {
+		in, out := &in.UnscrapedSince, &out.UnscrapedSince
+		*out = (*in).DeepCopy()
+	}
 	if in.SecondPodAt != nil {
 		in, out := &in.SecondPodAt, &out.SecondPodAt
 		*out = (*in).DeepCopy()

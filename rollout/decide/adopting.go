@@ -128,6 +128,9 @@ func (o *observation) howPromoted(message string) string {
 	if len(r.SkippedApprovals) > 0 {
 		notes = append(notes, "without "+approvalsText(r.SkippedApprovals))
 	}
+	if r.Blind {
+		notes = append(notes, "unproven, because "+words.Blind)
+	}
 	if r.UnprovenSteps > 0 {
 		notes = append(notes, words.Count(r.UnprovenSteps, "step")+" continued without a verdict because the canary had too few requests or pods")
 	}

@@ -130,10 +130,11 @@ func (d display) show() {
 // showVerdict writes the release's latest verdict, if there is one. A canary that has lost its traffic because it
 // looks harmful keeps the verdict that shows why.
 func (d display) showVerdict() {
-	isKept := (d.isShielded() || d.harmsThroughPods()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
+	isKept := (d.isShielded() || d.servesThroughPods()) && d.old.Record.Lowered && d.st.Release.VerifiedAt == nil
 	if v := d.verdict; v != nil && !isKept {
 		a := &d.out.edit().Analysis
 		d.out.recordNotices()
+		d.st.Release.Blind = v.IsBlind
 		a.Verdict, a.Reason, a.Message = d.shownVerdict(v), words.Clip(v.Reason, maxReason), words.Clip(v.Message, 1024)
 		a.Metrics, a.Slices, a.WindowEnd = v.Metrics, v.Slices, nil
 		if !v.WindowEnd.IsZero() {
@@ -272,8 +273,13 @@ func (d *description) hasNewAnswers() bool {
 }
 
 // shownVerdict returns the verdict to display. It is Unproven if a step has advanced without a verdict
-// and the analysis is still undecided.
+// and the analysis is still undecided, or if failures would not have shown.
 func (d *description) shownVerdict(v *gate.Verdict) v1alpha1.VerdictValue {
+	reassures := v.Value == v1alpha1.VerdictPass || v.Value == v1alpha1.VerdictNoFailure
+	if reassures && v.IsBlind {
+		return v1alpha1.VerdictUnproven
+	}
+
 	sound := v.Value == v1alpha1.VerdictNoFailure || v.Value == v1alpha1.VerdictInconclusive
 	if sound && (d.st.Release.UnprovenSteps > 0 || gate.Analysis(d.gates).IsUnproven()) {
 		return v1alpha1.VerdictUnproven

@@ -157,7 +157,7 @@ func (d *decider) restore() bool {
 		if d.st.Record.Asleep && d.stableAvailable > 0 {
 			d.edit().Record.Asleep = false // A later loss of the stable pods is an outage.
 		}
-		return d.awaitGate(d.harm())
+		return d.awaitGate(d.ban())
 	}
 	if d.available < d.needed(d.st.Record.DesiredWeight, d.st.Record.DesiredExtras) && !d.mustRestoreFirst() {
 		return d.awaitPods()

@@ -222,7 +222,7 @@ func (d *decider) awaitStopped() {
 		d.awaitPods()
 		return
 	}
-	if d.stopDeadline(); d.harm() == nil {
+	if d.stopDeadline(); !d.isBanned() {
 		d.awaitUnfrozen()
 	}
 }

@@ -53,6 +53,7 @@ func (d *decider) guard() {
 	if !d.acceptHarm() {
 		d.recordHarm(harm)
 	}
+	d.followScrapes()
 	d.followServices()
 	if d.decrease(); len(d.effects) == 0 { // A decrease may have interrupted the step.
 		d.rollBackAtTimeout()
@@ -147,6 +148,9 @@ func (d *draft) ending() ending {
 	}
 	if d.stage.GoesUp() && d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
+	}
+	if d.isScrapeOverdue() {
+		return ending{cause: v1alpha1.CauseFailed, live: true, message: "the new version was not scraped within the timeout of the analysis, and onMissingData is Rollback"}
 	}
 	if d.mustStartOver() {
 		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "spec.traffic has changed, so the version starts over"}

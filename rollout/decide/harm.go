@@ -23,17 +23,23 @@ func (o *observation) harm() *gate.Gate {
 	return nil
 }
 
-// isShielded reports whether the canary must have no traffic because it looks harmful.
-func (o *observation) isShielded() bool { return o.shielded && o.harm() != nil && !o.isOnlyServer() }
+// ban returns the gate that keeps the canary from serving because it looks harmful or is not scraped, or nil.
+func (o *observation) ban() *gate.Gate { return cmp.Or(o.harm(), o.scrapeGate()) }
 
-// harmsThroughPods reports whether a canary that looks harmful gets work at any weight, and so can only be stopped by
+// isBanned reports whether ban has a result.
+func (o *observation) isBanned() bool { return o.harm() != nil || o.isUnscraped() }
+
+// isShielded reports whether the canary must have no traffic because it is banned.
+func (o *observation) isShielded() bool { return o.shielded && o.isBanned() && !o.isOnlyServer() }
+
+// servesThroughPods reports whether a banned canary gets work at any weight, and so can only be stopped by
 // removing its pods. A StatefulSet is left out, because its pods would have to restart with the stable version.
-func (o *observation) harmsThroughPods() bool { return !o.pinsAll && !o.stateful && o.harm() != nil }
+func (o *observation) servesThroughPods() bool { return !o.pinsAll && !o.stateful && o.isBanned() }
 
-// removesPods reports whether the canary must have no pods because it looks harmful. It gets them back during an
+// removesPods reports whether the canary must have no pods because it is banned. It gets them back during an
 // outage of stable, but not while stable starts after a scale to zero.
 func (o *observation) removesPods() bool {
-	if !o.harmsThroughPods() || o.fallback() == fallbackCanary {
+	if !o.servesThroughPods() || o.fallback() == fallbackCanary {
 		return false
 	}
 	return !o.isStableDown() || o.awaitsStart()
@@ -158,9 +164,9 @@ func (d *draft) followHarmTimeout() {
 	}
 }
 
-// awaitDecision shows the hold of a canary that looks harmful, unless something else has to happen first.
+// awaitDecision shows the hold of a banned canary, unless something else has to happen first.
 func (d *decider) awaitDecision() {
-	g := d.harm()
+	g := d.ban()
 	if g == nil || d.needLive {
 		return
 	}

@@ -77,6 +77,8 @@ func (o *observation) prohibition() *interruption {
 		return nil
 	case o.isSkewed():
 		return &interruption{event: lowered(goesToStable + " because " + gate.SkewCause)}
+	case o.harm() == nil:
+		return &interruption{event: lowered(goesToStable + " because it is not scraped")}
 	default:
 		return &interruption{event: lowered(goesToStable + " because it looks harmful")}
 	}

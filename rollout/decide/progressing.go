@@ -177,7 +177,7 @@ func (d *draft) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize() || d.harm() != nil
+	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize() || d.isBanned()
 	if idle {
 		d.stopDeadline()
 	} else if d.st.Release.Deadline == nil {

@@ -89,7 +89,7 @@ func (o *observation) whyNotQueue() string {
 		return "" // The other cases make way for a version that may be the remedy.
 	case c.Available == 0 && (c.Stuck != "" || c.LacksConfig):
 		return "the canary cannot start pods: " + cmp.Or(c.Stuck, c.Obstacle)
-	case o.harm() != nil:
+	case o.isBanned():
 		return "the release is held"
 	case c.Refused:
 		return "the cluster refuses the canary's pods"

@@ -67,7 +67,7 @@ func (d *description) hasStaleShares() bool {
 		return c.Size != d.st.Canary.Replicas && !d.stage.GoesUp() || c.Available != d.st.Canary.AvailableReplicas ||
 			d.waiting.Reason != WaitPods && d.shares().Configured != d.st.Exposure.Configured
 	}
-	lasts := d.st.Release.VerifiedAt != nil || d.harm() != nil || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
+	lasts := d.st.Release.VerifiedAt != nil || d.isBanned() || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
 	if !d.stage.GoesUp() {
 		return false
 	}

@@ -78,17 +78,21 @@ func (d *decider) updateSlot() {
 // couldGoOn reports whether the release waits only for gates that pass by themselves, or that a promote
 // command skips.
 func (d *decider) couldGoOn() bool {
-	return (d.waitsFor(WaitHold, WaitAnalysis, WaitShare, WaitJob) || d.isPromotionDue) && d.scheduledFreeze() == nil
+	endsSoon := d.waitsFor(WaitHold, WaitAnalysis, WaitShare, WaitJob) && !gate.AwaitsUsers(d.gates)
+
+	return (endsSoon || d.isPromotionDue) && d.scheduledFreeze() == nil
 }
 
 // awaitStandstill reports whether the release can advance, and so keeps its slot. One that a fault blocks
-// keeps it for MaxSlotTime, because the next release would probably meet the same fault.
+// keeps it for MaxSlotTime, because the next release would probably meet the same fault. So does one that lacks
+// users, who may come at any moment.
 func (d *decider) awaitStandstill() bool {
 	r := &d.st.Release
 	if d.stage.GoesUp() && d.waitsFor(WaitApproval, WaitTimedOut, WaitPaused, WaitProblem, WaitFrozen, WaitPredecessor, WaitScaledToZero, WaitTemplate) {
 		return false
 	}
-	if r.StartTime == nil || d.stage.GoesUp() && d.describe().state() != v1alpha1.ReasonHeld {
+	advances := d.stage.GoesUp() && d.describe().state() != v1alpha1.ReasonHeld && !gate.AwaitsUsers(d.gates)
+	if r.StartTime == nil || advances {
 		return true
 	}
 	until := r.StartTime.Add(gate.MaxSlotTime)

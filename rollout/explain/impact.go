@@ -6,6 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 // unknownImpact is the impact while the status may be out of date.
@@ -31,6 +32,8 @@ func (v *View) impact() string {
 	case !v.HasRelease():
 	case v.isSuspect():
 		return "May be affected: there are signs of a fault, and the new version still serves."
+	case v.Release.Blind:
+		return "Unknown: a new version may serve them, and " + words.Blind + "."
 	case (verdict == v1alpha1.VerdictPass || verdict == v1alpha1.VerdictNoFailure) && !v.IsAnalysisFromEarlierStep():
 		return "No sign that they are affected: the metrics show no harm so far."
 	}

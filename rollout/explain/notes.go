@@ -48,18 +48,33 @@ func (s *Subject) IsScaledToZero() bool {
 	return s.State == v1alpha1.ReasonBlocked && releasedReason(s.Conditions) == v1alpha1.ReasonScaledToZero
 }
 
-// warnings describes a release that bypassed Weir or is expedited, crashed nodes, and skipped approvals.
+// warnings describes a release that bypassed Weir, is expedited or is unproven, crashed nodes, and skipped approvals.
 func (s *Subject) warnings() []string {
 	var lines []string
 	if h := s.Bypass(); h != nil {
 		lines = append(lines, fmt.Sprintf("Release %d (revision %s) bypassed Weir and reached all users unchecked%s.",
 			h.Number, h.Revision, words.Because(strings.TrimSuffix(h.Message, "."))))
 	}
-	lines = slices.Concat(lines, s.expedited(), s.crashes())
+	lines = slices.Concat(lines, s.expedited(), s.crashes(), s.unproven())
 	if gates := s.SkippedApprovals(); len(gates) > 0 {
 		lines = append(lines, fmt.Sprintf("Approvals that were removed or skipped in release %d: %s.", s.Release.Number, strings.Join(gates, ", ")))
 	}
 	return lines
+}
+
+// unproven returns a sentence if failures would not show in the latest release, or if it was promoted without proof.
+func (s *Subject) unproven() []string {
+	r, end := s.Release, s.Ending()
+	isPromoted := end != nil && end.Result == v1alpha1.ResultPromoted
+
+	switch {
+	case r.Blind && (r.Stage.GoesUp() || isPromoted):
+		return []string{fmt.Sprintf("Release %d is unproven: %s. Add a Ratio of the failed ones, from the app's counters or a gateway's.", r.Number, words.Blind)}
+	case isPromoted && s.Analysis.Verdict == v1alpha1.VerdictUnproven:
+		return []string{fmt.Sprintf("Release %d is unproven: it had too few requests or pods for a verdict.", r.Number)}
+	default:
+		return nil
+	}
 }
 
 // expedited returns a sentence if a user has expedited the release under way.

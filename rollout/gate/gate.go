@@ -79,6 +79,9 @@ func (g *Gate) Summary() string {
 		}
 		return "Waiting for the soak time to end"
 	case WaitMissingData:
+		if g.Name == unscrapedName {
+			return "The new version is not scraped, unlike the stable one"
+		}
 		return "Metrics are missing"
 	case WaitShare:
 		return "The measured share of traffic does not match the weight"
@@ -101,7 +104,7 @@ func (g *Gate) Summary() string {
 			return "Waiting for the new version's first users"
 		}
 		if g.Name == samplesName {
-			return "Waiting for the first samples of the new version"
+			return "Waiting for samples of the new version"
 		}
 		if g.lacksTraffic {
 			return "Watching for failures, because there is too little traffic for a verdict"

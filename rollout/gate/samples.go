@@ -14,20 +14,24 @@ const samplesName = "samples"
 // samples returns the gate for missing samples. ok is false if the step has them, or needs none.
 func (s *Step) samples(out *Standing) (g Gate, ok bool) {
 	v := s.Verdict
-	if !s.Terms.NeedsSamples || v != nil && !s.lacksSamples() {
+	g.GateStatus = v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: samplesName, State: v1alpha1.GateWaiting}
+
+	switch {
+	case !s.Terms.NeedsSamples:
+		return Gate{}, false
+	case v != nil && s.lacksSamples() && v.Step == v1alpha1.VerdictNoData:
+		g.Reason = v1alpha1.GateNoData
+		describeMissing(&g, v)
+		s.handleMissingData(out, &g)
+	case v == nil, s.lacksSamples():
+		g.Message = "waits for samples of the new version"
+		g.Wait = Wait{Reason: WaitAnalysis, Message: "samples of the new version"}
+	case s.awaitsOnlyUsers():
+		// The analysis gate waits for them, unless it passed before an edit made this the last step.
+		s.awaitUsers(out, &g, nil)
+	default:
 		return Gate{}, false
 	}
-
-	g.GateStatus = v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: samplesName, State: v1alpha1.GateWaiting}
-	if v == nil || v.Step != v1alpha1.VerdictNoData {
-		g.Message = "waits for the first samples of the new version"
-		g.Wait = Wait{Reason: WaitAnalysis, Message: "the first samples of the new version"}
-		return g, true
-	}
-
-	g.Reason = v1alpha1.GateNoData
-	describeMissing(&g, v)
-	s.handleMissingData(out, &g)
 
 	return g, true
 }
@@ -63,4 +67,15 @@ func withSamples(gates []Gate, samples Gate) []Gate {
 	}
 
 	return slices.Insert(gates, at, samples)
+}
+
+// unscrapedName is the name of the gate that stands for a canary that has stopped serving because it is not scraped.
+const unscrapedName = "scrapes"
+
+// UnscrapedGate returns that gate. outcome says what happens to the canary.
+func UnscrapedGate(outcome, remedy string) *Gate {
+	return &Gate{
+		GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: unscrapedName, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData},
+		Wait:       Wait{Reason: WaitMissingData, Message: "the new version to be scraped", Cause: outcome, Remedy: remedy},
+	}
 }

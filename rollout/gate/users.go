@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -66,7 +67,5 @@ func (s *Step) resumedAfterUsers(begin time.Time) *metav1.Time {
 
 // AwaitsUsers reports whether a step waits for the canary to serve users, which may take all night.
 func AwaitsUsers(gates []Gate) bool {
-	g := Awaited(gates)
-
-	return g != nil && g.Reason == v1alpha1.GateNoUsers && g.Wait.Reason == WaitAnalysis
+	return slices.ContainsFunc(gates, func(g Gate) bool { return g.Reason == v1alpha1.GateNoUsers && g.Wait.Reason == WaitAnalysis })
 }

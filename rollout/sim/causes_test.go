@@ -80,7 +80,7 @@ func (env *environment) checkFailure(p *process, old, now *v1alpha1.RolloutStatu
 	switch {
 	case l.sawCrash, l.ownFailures[hashNamed(old.Canary.Revision).template] >= 3, env.hasTestFailed(p, old), env.wasRequested(v1alpha1.ActionReject, old):
 	case lost && (l.faltered || l.rewrites >= 3):
-	case enforced(&env.rollout.live().Spec) && (env.verdictFailed(p, old) || env.verdictMissed(p, old)):
+	case enforced(&env.rollout.live().Spec) && (env.verdictFailed(p, old) || env.verdictMissed(p, old) || env.scrapesMissed(p, old)):
 	case env.approvalMissed(p, old, now), env.classApprovalMissed(p, old):
 	case lost:
 		env.violate("H21", "release %d fails for pods that others took away", old.Release.Number)

@@ -67,6 +67,8 @@ type Config struct {
 	Lag         time.Duration
 	Delay       v1alpha1.Duration
 	Unconfirmed bool
+	// Blindness is the percentage of faults that keep the canary from being scraped, or users from coming.
+	Blindness int
 	// Few gives the canary too few requests for a verdict.
 	Few bool
 	// Idle gives the canary no work while stable pods have some. NoMetrics means that neither version

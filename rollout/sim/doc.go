@@ -100,6 +100,9 @@
 //	FailedVersionHasNoTraffic      S  at rest, a rolled-back version gets no request while stable has all its pods
 //	RevertedVersionGainsNoTraffic  W  no release goes on once the template has the stable version, whatever its labels and restart marks
 //	NoCanaryStaysOverloaded        S  at rest, no pod of a release has over twice its usual requests while stable has all its pods
+//	NoPromotionWithoutUsers        W  a version gets all traffic after a smaller share, or is promoted, only once it has served users
+//	NoStepEndsUnseen               W  a step with traffic ends only while the analysis has samples of the canary
+//	UnscrapedCanaryHasNoTraffic    S  at rest, a canary has no traffic while only stable is scraped, and has it back afterward
 //	NoWriteOverloadsPods           W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.

@@ -306,6 +306,7 @@ type environment struct {
 	lastID    int32
 	quality   [maxTemplates + 1]quality
 	metricsUp bool
+	sight     sight
 	// hasOutage makes every version fail its analysis.
 	hasOutage bool
 	// pruned marks the templates whose ConfigMap is deleted. pruning is true while a prune is pending.

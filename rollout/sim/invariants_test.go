@@ -41,6 +41,7 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 		return
 	}
 	env.checkHadWork(p, old)
+	env.checkSeen(p, old, now)
 	unproven := now.Release.UnprovenSteps > old.Release.UnprovenSteps // See checkUnproven.
 	if enforced(spec) && !unproven && (old.Record.DesiredWeight > 0 || old.Record.DesiredExtras != "") {
 		env.checkEvidence(p, old, i)

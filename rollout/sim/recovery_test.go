@@ -65,6 +65,9 @@ func (env *environment) NextTime() time.Time {
 		at = time.Time{}
 	}
 	at = env.skipPolls(at)
+	if change := env.nextSightChange(); !change.IsZero() && (at.IsZero() || change.Before(at)) {
+		at = change
+	}
 	st := env.status()
 	if env.rollout.live().Spec.Analysis != nil && stageOf(st) == v1alpha1.StageProgressing && st.Release.VerifiedAt != nil {
 		evaluate := st.Release.VerifiedAt.Add(21*time.Second - env.leader.Skew)
@@ -116,6 +119,7 @@ func (env *environment) CheckRest() {
 	env.checkFailedAtRest()
 	env.checkLoadAtRest()
 	env.checkHarmAtRest()
+	env.checkSightAtRest()
 	env.checkConfig()
 	env.checkContent()
 	env.checkReason()
@@ -184,7 +188,7 @@ func (env *environment) checkReason() {
 		ok = stageOf(st) == v1alpha1.StageAdopting && env.short()
 	default:
 	}
-	if !ok && !env.waitsForPolicy(reason) && !env.configFault.Explains(reason) {
+	if !ok && !env.waitsForSight(reason) && !env.waitsForPolicy(reason) && !env.configFault.Explains(reason) {
 		env.violate("L1", "rests in %s with reason %q: %s", stageOf(st), reason, env.leader.decision.Waiting.Message)
 	}
 }

@@ -39,7 +39,7 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 	if cfg.Fleet > 0 {
 		env.editClass(env.randomClass)
 	}
-	if cfg.Replace || cfg.Fleet > 0 || cfg.Lag > 0 || cfg.Removals > 0 || cfg.Rates.rename > 0 || cfg.Suspicion != (suspicion{}) {
+	if cfg.Replace || cfg.Fleet > 0 || cfg.Lag > 0 || cfg.Removals > 0 || cfg.Rates.rename > 0 || cfg.Suspicion != (suspicion{}) || cfg.Blindness > 0 {
 		env.beginRelease()
 	}
 	if cfg.Lag > 0 {
@@ -149,6 +149,8 @@ func (env *environment) disturb() bool {
 		env.requestRestart()
 	case env.cfg.Variants && (!env.cfg.Orderly || env.version(env.target.live().template) == templateB) && often(10):
 		env.deploy([]template{restartOfB, restartOfB, relabeledB}[env.Rand.IntN(3)], "alice")
+	case often(env.cfg.Blindness):
+		env.disturbSight()
 	case often(env.cfg.Removals):
 		env.disturbWorkload()
 	case often(env.cfg.Fleet):

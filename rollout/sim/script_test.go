@@ -138,6 +138,14 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 			a.Enforcement = v1alpha1.Enforcement(arg(0))
 			env.userRollout(func(r *v1alpha1.Rollout) { r.Spec.Analysis = &a })
 		},
+		"users": func(arg func(int) string) {
+			env.cfg.Blindness = 1
+			env.setNight(arg(0) == "leave")
+		},
+		"scrapes": func(arg func(int) string) {
+			env.cfg.Blindness = 1
+			env.stopScrapes(map[string]time.Duration{"stop": forGood}[arg(0)])
+		},
 		"metrics": func(arg func(int) string) { env.metricsUp = arg(0) == "up" },
 		"outage":  func(arg func(int) string) { env.hasOutage = arg(0) == "begins" },
 		"quality": func(arg func(int) string) { env.quality[templateNamed(arg(0))] = qualityNamed(arg(1)) },

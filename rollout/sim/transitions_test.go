@@ -49,6 +49,7 @@ func (env *environment) started(p *process, old, now *v1alpha1.RolloutStatus) {
 	}
 	l.changesAtStart = env.target.at(p.View[kindTarget]).changes
 	l.verdicts = l.verdicts[:0]
+	env.sight.served = 0
 	l.served, l.firstWrite, l.inFlight, l.sawCrash, l.faltered, l.hadTwoPods = false, false, false, false, false, false
 	l.stripped = l.stripped || old.Release.Number == 0 && env.wasLeftUnpinned(p, now)
 	l.setDeleted, l.serviceDeletions, l.backendDeleted, l.leaked, l.rejected = false, 0, false, l.stripped || old.Record.StandIn != "", 0

@@ -52,3 +52,6 @@ func Capitalize(s string) string {
 	_, n := utf8.DecodeRuneInString(s)
 	return strings.ToUpper(s[:n]) + s[n:]
 }
+
+// Blind says what an analysis cannot see if none of its required metrics counts failures.
+const Blind = "no metric shows whether requests or jobs fail"

@@ -93,7 +93,7 @@ spec:
                         : self >= 1 && self <= 20'
                   onLowTraffic:
                     description: |-
-                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. A canary that looks worse than tolerated never advances this way. Defaults to Advance.
+                      onLowTraffic is the action when the metrics work but the canary gets too few requests to pass. With Advance, a step that cannot pass within 10m, or within the timeout if you set one, ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. A canary that looks worse than tolerated never advances this way. The default is like Advance, but in a Rollout, the last step before all traffic also waits until the canary has served ten requests or jobs, unless the service has had under 100 a day for three days.
                     enum:
                     - Hold
                     - Advance
@@ -222,7 +222,7 @@ spec:
                         type: string
                       require:
                         description: |-
-                          require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
+                          require is the verdict that the step needs. NoFailure is met even when there are too few requests for a verdict, but not without samples. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                         enum:
                         - Pass
                         - NoFailure
@@ -557,7 +557,7 @@ spec:
                                     type: string
                                   require:
                                     description: |-
-                                      require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
+                                      require is the verdict that the step needs. NoFailure is met even when there are too few requests for a verdict, but not without samples. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                                     enum:
                                     - Pass
                                     - NoFailure
@@ -906,7 +906,7 @@ spec:
                               type: string
                             require:
                               description: |-
-                                require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
+                                require is the verdict that the step needs. NoFailure is met even when there are too few requests for a verdict, but not without samples. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                               enum:
                               - Pass
                               - NoFailure
@@ -2394,6 +2394,10 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  blind:
+                    description: blind is true if no required metric can show that
+                      requests or jobs fail. The release is then unproven.
+                    type: boolean
                   cause:
                     description: cause says why the release was rolled back.
                     enum:
@@ -2606,11 +2610,12 @@ spec:
                           type: string
                         reason:
                           description: |-
-                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of time, or the Job cannot be created.
+                            reason explains why the gate is stuck: metrics or users are missing, the analysis ran out of time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
                           - FewRequests
+                          - NoUsers
                           - CannotRun
                           type: string
                         state:
@@ -2945,11 +2950,12 @@ spec:
                           type: string
                         reason:
                           description: |-
-                            reason explains why the gate is stuck: metrics are missing, the analysis ran out of time, or the Job cannot be created.
+                            reason explains why the gate is stuck: metrics or users are missing, the analysis ran out of time, or the Job cannot be created.
                           enum:
                           - NoData
                           - NoVerdict
                           - FewRequests
+                          - NoUsers
                           - CannotRun
                           type: string
                         state:
@@ -3038,6 +3044,11 @@ spec:
                       unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
+                  unscrapedSince:
+                    description: |-
+                      unscrapedSince is when Weir found that only the stable pods are scraped. Until the canary's are too, a Deployment's canary gets no traffic.
+                    format: date-time
+                    type: string
                   updateStarted:
                     description: |-
                       updateStarted is true if Weir has begun to update a node since a template last changed. Until then, a Freeze of new releases applies.

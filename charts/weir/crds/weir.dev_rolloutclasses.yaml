@@ -121,7 +121,7 @@ spec:
                             : self >= 1 && self <= 20'
                       onLowTraffic:
                         description: |-
-                          onLowTraffic is the action when the metrics work but the canary gets too few requests to pass within the timeout. With Advance, the step ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. A canary that looks worse than tolerated never advances this way. Defaults to Advance.
+                          onLowTraffic is the action when the metrics work but the canary gets too few requests to pass. With Advance, a step that cannot pass within 10m, or within the timeout if you set one, ends after 5m, or after its soak time if that is longer, and is recorded as Unproven. Hold and Rollback take effect at the timeout. A canary that looks worse than tolerated never advances this way. The default is like Advance, but in a Rollout, the last step before all traffic also waits until the canary has served ten requests or jobs, unless the service has had under 100 a day for three days.
                         enum:
                         - Hold
                         - Advance
@@ -438,7 +438,7 @@ spec:
                                   type: string
                                 require:
                                   description: |-
-                                    require is the verdict that the step needs. NoFailure is met even when there is too little data for a verdict. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
+                                    require is the verdict that the step needs. NoFailure is met even when there are too few requests for a verdict, but not without samples. Pass needs enough requests; if there are too few, onLowTraffic applies. Defaults to Pass when the new version has some but not all of the traffic, and to NoFailure otherwise. With all traffic and without this field, the step first waits up to 5m for a Pass.
                                   enum:
                                   - Pass
                                   - NoFailure
