@@ -21,8 +21,8 @@ type resolution struct {
 	class          *v1alpha1.RolloutClass
 	classProblem   string
 	isClassDeleted bool
-	// defaulted names the fields that come from the class. unfit are the defaults that the workload or the
-	// routes rule out, and ignored also has those that the spec rules out.
+	// defaulted names the fields that come from the class. unfit are the defaults that the workload
+	// rules out, and ignored also has those that the spec rules out.
 	defaulted      []string
 	unfit, ignored []class.Ignored
 }
@@ -72,11 +72,11 @@ func (o *observation) checkDeletedClass() {
 	}
 }
 
-// resolve sets the effective spec, without the given defaults and those that were ruled out before.
+// resolve sets the effective spec. unfit has the default capacity if the workload rules that out.
 func (o *observation) resolve(unfit ...class.Ignored) {
 	for _, ignored := range unfit {
 		o.unfit = append(o.unfit, ignored)
-		o.input.Fleet.Conditions = append(o.input.Fleet.Conditions, ignored.Condition())
+		o.input.Fleet.Conditions = append(o.input.Fleet.Conditions, class.CapacityCondition(ignored.Reason))
 	}
 	resolved, effective := class.ResolveWithout(o.stored, o.class, o.unfit), *o.stored
 	effective.Spec, o.defaulted, o.ignored = resolved.Spec, resolved.Defaulted, resolved.Ignored
@@ -99,29 +99,11 @@ func (o *observation) checkDefaultCapacity() {
 	i, stage := slices.IndexFunc(o.input.Problems, isMisfit), o.stored.Status.Release.Stage
 	// During a release, the problems are those of the capacity that it began with. The caches may show none.
 	if stage.GoesUp() || stage == v1alpha1.StageAdopting || i < 0 && !o.input.Fresh {
-		o.resolve(class.Recorded(&o.stored.Status, class.FieldCapacity)...)
+		o.resolve(class.IgnoredCapacity(&o.stored.Status)...)
 	} else if i >= 0 {
 		o.resolve(class.Ignored{Field: class.FieldCapacity, Reason: o.input.Problems[i].Message})
 		o.input.Problems = slices.DeleteFunc(o.input.Problems, isMisfit)
 	}
-}
-
-// unfitAnalysis returns the default analysis if it needs signals that the service does not have. That takes a
-// data plane that is known to lack them. A release that has had a verdict keeps its analysis and waits.
-func (o *observation) unfitAnalysis() []class.Ignored {
-	if !slices.Contains(o.defaulted, class.FieldAnalysis) || o.requests != nil {
-		return nil
-	}
-	status := &o.stored.Status
-	need, _ := o.signalNeed()
-	isAnalyzed := status.Release.Stage.UnderWay() && (status.Analysis.Verdict != "" || o.input.Verdict != nil)
-	switch {
-	case need == "":
-		return nil
-	case o.uncounted == "" || isAnalyzed:
-		return class.Recorded(status, class.FieldAnalysis)
-	}
-	return []class.Ignored{{Field: class.FieldAnalysis, Reason: need + ", and " + o.uncounted + ": set spec.analysis to a template with the pods' own metrics" + o.sourceAdvice}}
 }
 
 // unfitWarnings describes the defaults that a release has to do without.

@@ -3,6 +3,7 @@ package rollout
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -197,40 +198,66 @@ func TestFreezesReachTheDecision(t *testing.T) {
 	}
 }
 
-func TestUnfitDefaults(t *testing.T) {
-	recorded := func(field string) func(*v1alpha1.Rollout) {
-		return func(r *v1alpha1.Rollout) {
-			r.Status.Conditions = []metav1.Condition{class.Ignored{Field: field}.Condition()}
-		}
+// signalTemplates returns an analysis that needs the counters of a gateway or mesh.
+func signalTemplates() []metrics.Template {
+	errors := v1alpha1.Metric{Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}}
+	return []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{errors}}}}
+}
+
+func TestDefaultAnalysisIsNeverIgnored(t *testing.T) {
+	const ofClass = `the default analysis of RolloutClass "standard" cannot run`
+	ignoredBefore := func(r *v1alpha1.Rollout) {
+		r.Status.Conditions = []metav1.Condition{{Type: "DefaultAnalysisIgnored", Status: metav1.ConditionTrue}}
 	}
-	const analysis, capacity = class.FieldAnalysis, class.FieldCapacity
-	judged := func(r *v1alpha1.Rollout) { r.Status.Analysis.Verdict = v1alpha1.VerdictPass }
-	own := func(r *v1alpha1.Rollout) { r.Spec = class.Effective(r, standardClass()).Spec }
+	own := func(r *v1alpha1.Rollout) { r.Spec.Analysis = standardClass().Spec.Defaults.Analysis }
 	route, gateway := routed("web"), providers.Observation{Uncounted: "no series are known"}
 	for name, tc := range map[string]struct {
-		rollout        *v1alpha1.Rollout
-		seen           providers.Observation
-		surges, cached bool
-		ignored        string
-		problems       int
+		rollout *v1alpha1.Rollout
+		seen    providers.Observation
+		problem string
 	}{
-		"NoRoute":            {rollout: newRollout(), ignored: analysis},
-		"Gateway":            {rollout: newRollout(route), seen: gateway, ignored: analysis},
-		"Outage":             {rollout: newRollout(route)},
-		"OutageWhileIgnored": {rollout: newRollout(route, recorded(analysis)), ignored: analysis},
-		"JoinsMesh":          {rollout: newRollout(route, recorded(analysis)), seen: providers.Observation{Requests: &evidence.RequestCounters{}}},
-		"LosesMeshInRelease": {rollout: newRollout(route, progressing, judged), seen: gateway, problems: 1},
-		"OwnFields":          {rollout: newRollout(own), surges: true, problems: 2},
-		"Surges":             {rollout: newRollout(route), surges: true, ignored: capacity},
-		"SurgesNoMore":       {rollout: newRollout(route, recorded(capacity))},
-		"SurgeUnknown":       {rollout: newRollout(route, recorded(capacity)), cached: true, ignored: capacity},
-		"BeganWithSurge":     {rollout: newRollout(route, progressing, recorded(capacity)), ignored: capacity},
-		"BeganWithReplace":   {rollout: newRollout(route, progressing), surges: true, problems: 1},
+		"NoRoute":        {rollout: newRollout(), problem: ofClass},
+		"UnknownGateway": {rollout: newRollout(route), seen: gateway, problem: ofClass},
+		"InRelease":      {rollout: newRollout(route, progressing), seen: gateway, problem: ofClass},
+		"OwnAnalysis":    {rollout: newRollout(own), problem: "write bad and total"},
+		"Mesh":           {rollout: newRollout(route), seen: providers.Observation{Requests: &evidence.RequestCounters{}}},
+		"IgnoredBefore":  {rollout: newRollout(route, ignoredBefore)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newFleetFixture(t, tc.rollout, standardClass(), shopNamespace())
-			s.templates = []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{{Ratio: &v1alpha1.RatioMetric{Signal: v1alpha1.SignalRequestErrors}}}}}}
+			s.templates = signalTemplates()
 			s.routes = func(providers.Target, bool) (providers.Observation, error) { return tc.seen, nil }
+
+			in := s.lastInput()
+			if in.Rollout.Spec.Analysis == nil || class.Effective(tc.rollout, standardClass()).Spec.Analysis == nil {
+				t.Error("the Rollout has no analysis")
+			}
+			if (len(in.Problems) == 0) != (tc.problem == "") || !strings.Contains(fmt.Sprint(in.Problems), tc.problem) {
+				t.Errorf("the problems are %v, want %q", in.Problems, tc.problem)
+			}
+		})
+	}
+}
+
+func TestUnfitCapacity(t *testing.T) {
+	recorded := func(r *v1alpha1.Rollout) { r.Status.Conditions = []metav1.Condition{class.CapacityCondition("")} }
+	own := func(r *v1alpha1.Rollout) { r.Spec = class.Effective(r, standardClass()).Spec }
+	route := routed("web")
+	for name, tc := range map[string]struct {
+		rollout                 *v1alpha1.Rollout
+		surges, cached, ignored bool
+		problems                int
+	}{
+		"OwnField":         {rollout: newRollout(own), surges: true, problems: 1},
+		"Surges":           {rollout: newRollout(route), surges: true, ignored: true},
+		"SurgesNoMore":     {rollout: newRollout(route, recorded)},
+		"SurgeUnknown":     {rollout: newRollout(route, recorded), cached: true, ignored: true},
+		"BeganWithSurge":   {rollout: newRollout(route, progressing, recorded), ignored: true},
+		"BeganWithReplace": {rollout: newRollout(route, progressing), surges: true, problems: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newFleetFixture(t, tc.rollout, standardClass(), shopNamespace())
+			s.routes = func(providers.Target, bool) (providers.Observation, error) { return providers.Observation{}, nil }
 			if tc.surges {
 				s.facts.Problems = workload.ReplaceProblems(&newRollout(own).Spec, &appsv1.Deployment{})
 			}
@@ -240,13 +267,12 @@ func TestUnfitDefaults(t *testing.T) {
 			}
 			in := s.lastInput()
 			spec := in.Rollout.Spec
-			if (spec.Analysis == nil) != (tc.ignored == analysis) || (spec.Capacity == nil) != (tc.ignored == capacity) || len(in.Problems) != tc.problems {
-				t.Errorf("analysis %v, capacity %v, problems %v", spec.Analysis, spec.Capacity, in.Problems)
+			if (spec.Capacity == nil) != tc.ignored || len(in.Problems) != tc.problems {
+				t.Errorf("capacity %v, problems %v", spec.Capacity, in.Problems)
 			}
 			log := strings.Join(s.log, "\n")
-			if strings.Contains(log, "LessSafe Release: the release runs without the default "+tc.ignored) != (tc.ignored != "") ||
-				strings.Contains(log, "with 1 templates") == (tc.ignored == analysis) {
-				t.Errorf("ignored %q, but the log is:\n%s", tc.ignored, log)
+			if strings.Contains(log, "LessSafe Release: the release runs without the default capacity") != tc.ignored {
+				t.Errorf("ignored is %t, but the log is:\n%s", tc.ignored, log)
 			}
 			tc.rollout.Status.Conditions = in.Fleet.Conditions
 			if diff := cmp.Diff(spec, class.Effective(tc.rollout, standardClass()).Spec); diff != "" {

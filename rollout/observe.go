@@ -366,10 +366,7 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 		return err
 	}
 	problems = append(problems, o.signalProblems()...)
-	switch unfit := o.unfitAnalysis(); {
-	case unfit != nil:
-		o.resolve(unfit...)
-		o.templates = nil
+	switch {
 	case len(problems) == 0:
 	case o.rollout.Spec.Analysis.Reports():
 		o.setNoData(problems[0])

@@ -3,11 +3,13 @@ package rollout
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers"
 	"github.com/weir-dev/weir/rollout/analysis"
+	"github.com/weir-dev/weir/rollout/class"
 	"github.com/weir-dev/weir/rollout/decide"
 )
 
@@ -95,8 +97,18 @@ func (o *observation) signalProblems() []decide.Problem {
 	if need == "" {
 		return nil
 	}
-	return []decide.Problem{{Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs",
-		Message: fmt.Sprintf("%s, and %s: write %s instead", need, o.uncounted, instead) + o.sourceAdvice}}
+
+	problem := decide.Problem{
+		Reason: v1alpha1.ReasonInvalidSpec, Field: "spec.analysis.templateRefs",
+		Message: fmt.Sprintf("%s, and %s: write %s instead", need, o.uncounted, instead),
+	}
+	if slices.Contains(o.defaulted, class.FieldAnalysis) { // The team may not be able to edit the class's template.
+		problem.Field = "spec.analysis"
+		problem.Message = fmt.Sprintf("the default analysis of RolloutClass %q cannot run: %s, and %s: set spec.analysis to a template with the pods' own metrics",
+			o.class.Name, need, o.uncounted)
+	}
+	problem.Message += o.sourceAdvice
+	return []decide.Problem{problem}
 }
 
 // signalNeed describes the first metric that uses a signal, or returns "", and the fields to suggest instead.

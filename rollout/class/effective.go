@@ -11,20 +11,15 @@ import (
 	"github.com/weir-dev/weir/rollout/internal/conditions"
 )
 
-// FieldSteps names the default steps.
-const FieldSteps = "steps"
-
-// Whether the defaults of these fields fit a Rollout also depends on other objects.
+// Names of defaults. Whether the capacity fits a Rollout also depends on its workload.
 const (
+	FieldSteps    = "steps"
 	FieldAnalysis = "analysis"
 	FieldCapacity = "capacity"
 )
 
-// A Rollout has these conditions while the controller finds that such a default does not fit.
-const (
-	ConditionAnalysisIgnored = "DefaultAnalysisIgnored"
-	ConditionCapacityIgnored = "DefaultCapacityIgnored"
-)
+// ConditionCapacityIgnored is set on a Rollout while the controller finds that the default capacity does not fit.
+const ConditionCapacityIgnored = "DefaultCapacityIgnored"
 
 // Ignored is a default that a Rollout cannot use.
 type Ignored struct {
@@ -33,22 +28,15 @@ type Ignored struct {
 	Reason string `json:"reason"`
 }
 
-// Condition returns the condition that records an ignored [FieldAnalysis] or [FieldCapacity].
-func (i Ignored) Condition() metav1.Condition {
-	return metav1.Condition{Type: conditionType(i.Field), Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonUnsupported, Message: i.Reason}
+// CapacityCondition returns the condition that records why the default capacity is ignored.
+func CapacityCondition(reason string) metav1.Condition {
+	return metav1.Condition{Type: ConditionCapacityIgnored, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonUnsupported, Message: reason}
 }
 
-func conditionType(field string) string {
-	if field == FieldAnalysis {
-		return ConditionAnalysisIgnored
-	}
-	return ConditionCapacityIgnored
-}
-
-// Recorded returns the ignored default that the conditions record for [FieldAnalysis] or [FieldCapacity], if any.
-func Recorded(status *v1alpha1.RolloutStatus, field string) []Ignored {
-	if c := conditions.Find(status.Conditions, conditionType(field)); c.Status == metav1.ConditionTrue {
-		return []Ignored{{Field: field, Reason: c.Message}}
+// IgnoredCapacity returns the default capacity if the conditions record that it is ignored.
+func IgnoredCapacity(status *v1alpha1.RolloutStatus) []Ignored {
+	if c := conditions.Find(status.Conditions, ConditionCapacityIgnored); c.Status == metav1.ConditionTrue {
+		return []Ignored{{Field: FieldCapacity, Reason: c.Message}}
 	}
 	return nil
 }
@@ -76,7 +64,7 @@ func Effective(rollout *v1alpha1.Rollout, c *v1alpha1.RolloutClass) *v1alpha1.Ro
 // Resolve fills in the fields that a stored Rollout omits from the defaults of c, which may be nil. It ignores
 // the defaults that would make the spec invalid, and those that the Rollout's conditions rule out.
 func Resolve(rollout *v1alpha1.Rollout, c *v1alpha1.RolloutClass) Resolved {
-	return ResolveWithout(rollout, c, append(Recorded(&rollout.Status, FieldAnalysis), Recorded(&rollout.Status, FieldCapacity)...))
+	return ResolveWithout(rollout, c, IgnoredCapacity(&rollout.Status))
 }
 
 // ResolveWithout is like [Resolve], but ignores the defaults in unfit instead of those in the conditions.
@@ -89,7 +77,11 @@ func ResolveWithout(rollout *v1alpha1.Rollout, c *v1alpha1.RolloutClass, unfit [
 	if len(spec.Steps) == 0 && len(d.Steps) > 0 && r.accept(FieldSteps, stepsConflict(*spec, d.Steps)) {
 		spec.Steps = d.Steps
 	}
-	fill(r, FieldAnalysis, &spec.Analysis, d.Analysis)
+	// The analysis is never ignored: if it cannot run, a release has to wait rather than go unjudged.
+	if spec.Analysis == nil && d.Analysis != nil {
+		spec.Analysis = d.Analysis
+		r.Defaulted = append(r.Defaulted, FieldAnalysis)
+	}
 	fill(r, "watchAfterPromotion", &spec.WatchAfterPromotion, d.WatchAfterPromotion)
 	fill(r, "expedite", &spec.Expedite, d.Expedite)
 	fill(r, FieldCapacity, &spec.Capacity, d.Capacity)

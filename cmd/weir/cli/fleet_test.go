@@ -92,7 +92,7 @@ func fleetObjects(t *testing.T) []client.Object {
 		}}
 	}
 	idle := add("bank", "idle", v1alpha1.ReasonStable, "", v1alpha1.StageIdle)
-	idle.Conditions = append(idle.Conditions, class.Ignored{Field: class.FieldAnalysis, Reason: "no route carries the traffic"}.Condition())
+	idle.Conditions = append(idle.Conditions, class.CapacityCondition("it does not fit the Deployment"))
 	idle.History = []v1alpha1.HistoryEntry{{Number: 7, Revision: "old", Result: v1alpha1.ResultPromoted, ExpeditedBy: "bob"}}
 	return objects
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/weir-dev/weir/e2e/framework/server"
 )
 
-// TestClassExample releases with the example's class standard. The sandbox has no mesh, so Weir must
-// ignore the class's analysis and say so.
+// TestClassExample releases with the example's class standard. The sandbox has no mesh, so the class's
+// analysis cannot run, and the version must wait until the Rollout has its own.
 func TestClassExample(t *testing.T) {
 	t.Parallel()
 	f := newTeam(t)
@@ -25,14 +25,21 @@ func TestClassExample(t *testing.T) {
 	f.useClass("standard")
 	f.Await("the class", hasClass("standard"))
 	f.Push("v2", nil)
+	refused := inState(v1alpha1.ReasonInvalidSpec, 0)
+	f.Await("the refusal", refused)
+	f.Consistently("the version waits", quiet, refused)
+	f.expectReplicaSets(1)
+	f.expectText(f.weir("why", framework.Name), `the default analysis of RolloutClass "standard" cannot run`, "set spec.analysis")
+
+	own := f.ErrorAnalysis()
+	own.Enforcement = v1alpha1.EnforcementReport // This test sends no requests.
+	f.editSpec(func(s *v1alpha1.RolloutSpec) { s.Analysis = own })
 	f.expectText(f.Await("the first step", atWeight(1)).Status.Release.Position, "1/4")
-	f.expectText(f.weir("why", framework.Name), "analysis in class standard is ignored")
-	f.AwaitEvent("LessSafe", "analysis")
 
 	f.editClass("standard", func(c *v1alpha1.RolloutClassSpec) { c.Defaults.Steps[0] = framework.Hold(1, "1s") })
 	f.Await("the second step", atWeight(10))
 	f.weir("promote", framework.Name)
-	if spec := f.Await("the promotion", framework.Promoted(1)).Spec; spec.Steps != nil || spec.Analysis != nil || spec.Expedite != nil {
+	if spec := f.Await("the promotion", framework.Promoted(1)).Spec; spec.Steps != nil || spec.Expedite != nil {
 		t.Errorf("the defaults were written into the Rollout: %+v", spec)
 	}
 

@@ -13,6 +13,7 @@ metadata: {name: critical}
 spec:
   defaults:
     analysis: {templateRefs: [{kind: ClusterAnalysisTemplate, name: signals}]}
+    capacity: {type: Surge}
   policy:
     approvals: [{name: sre-leads, beforeWeight: 50, minApprovals: 2, changeAuthor: Excluded}]
 ---
