@@ -28,7 +28,8 @@ func TestMissingData(t *testing.T) {
 		stage   v1alpha1.Stage
 	}{
 		"Restarted":  {reason: "a process that has just started has not evaluated yet", policy: v1alpha1.HoldActionRollback, waits: WaitAnalysis},
-		"OneLook":    {reason: "one evaluation failed", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-time.Minute)), policy: v1alpha1.HoldActionRollback, waits: WaitMissingData, wake: now.Add(29 * time.Minute)},
+		"OneLook":    {reason: "one evaluation failed", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-time.Minute)), policy: v1alpha1.HoldActionRollback, waits: WaitMissingData, wake: now.Add(2 * time.Minute)},
+		"Held":       {reason: "the timeout follows the call for a person", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-3*time.Minute)), policy: v1alpha1.HoldActionRollback, waits: WaitMissingData, wake: now.Add(27 * time.Minute)},
 		"LongEnough": {reason: "data have been missing for half an hour", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-30*time.Minute)), policy: v1alpha1.HoldActionRollback, stage: v1alpha1.StageRollingBack},
 		"Hold":       {reason: "the release stays halted indefinitely", verdict: verdict(v1alpha1.VerdictNoData, now.Add(-50*time.Minute)), waits: WaitMissingData},
 		"TooFew":     {reason: "too little data is not missing data", verdict: verdict(v1alpha1.VerdictInconclusive, time.Time{}), policy: v1alpha1.HoldActionRollback, waits: WaitTimedOut},

@@ -119,6 +119,10 @@ func wantedRevision(in *Input, st *v1alpha1.RolloutStatus) string {
 // have had the time that their settings allow.
 func (d *description) timedWait() v1alpha1.WaitStatus {
 	p := d.progress()
+	if gap := d.gapStart(); !gap.IsZero() && gap.Before(p.moved) {
+		p.moved = gap
+	}
+
 	until := p.moved
 	if p.key.reason == WaitPods {
 		until = latest(p.moved.Add(d.timeout+deadlineGrace), d.waiting.Until)
@@ -131,6 +135,16 @@ func (d *description) timedWait() v1alpha1.WaitStatus {
 	return v1alpha1.WaitStatus{
 		Reason: v1alpha1.WaitReason(p.key.reason), Since: &metav1.Time{Time: p.moved}, Until: &metav1.Time{Time: until}, Predecessor: d.waiting.Predecessor,
 	}
+}
+
+// gapStart returns since when the awaited metrics are known to be missing, or zero. A soak time or a scaling of the
+// workload may have hidden part of the gap behind another wait.
+func (d *description) gapStart() time.Time {
+	v := d.stepVerdict()
+	if d.waiting.Reason != WaitMissingData || v == nil || v.MissingSince.IsZero() {
+		return time.Time{}
+	}
+	return latest(v.MissingSince, v.StepStart)
 }
 
 func (d *description) progress() progress {

@@ -89,13 +89,31 @@ func TestRestartKeepsHeld(t *testing.T) {
 
 	in = analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictNoData})
 	reconcileAt(&in, 0, nil)
+	reconcileAt(&in, 3*time.Minute, nil)
 	verdict := in.Verdict
 	in.Memory, in.Term, in.Verdict = Memory{}, "t2", nil
-	reconcileAt(&in, time.Second, nil)
+	reconcileAt(&in, 4*time.Minute, nil)
 	expectState(t, &in, "before the first verdict", v1alpha1.ReasonHeld, "metrics, missing")
-	in.Verdict, verdict.Step, verdict.Value = verdict, v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive
-	reconcileAt(&in, 2*time.Second, nil)
+	in.Verdict, verdict.MissingSince = verdict, now.Add(4*time.Minute) // The new process has missed the start of the gap.
+	reconcileAt(&in, 4*time.Minute, nil)
+	expectState(t, &in, "after the first verdict", v1alpha1.ReasonHeld, "metrics, missing")
+	verdict.Step, verdict.Value = v1alpha1.VerdictInconclusive, v1alpha1.VerdictInconclusive
+	reconcileAt(&in, 5*time.Minute, nil)
 	expectState(t, &in, "with metrics", v1alpha1.ReasonWaitingForEvidence, "")
+}
+
+func TestShortGapsDoNotAddUp(t *testing.T) {
+	in := analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{})
+	for i := range time.Duration(4) {
+		start := i * 3 * time.Minute
+		in.Verdict.Step, in.Verdict.MissingSince = v1alpha1.VerdictNoData, now.Add(start)
+		reconcileAt(&in, start, nil)
+		reconcileAt(&in, start+170*time.Second, nil)
+		expectState(t, &in, "in a gap", v1alpha1.ReasonWaitingForEvidence, "metrics, missing")
+
+		in.Verdict.Step, in.Verdict.MissingSince = v1alpha1.VerdictInconclusive, time.Time{}
+		reconcileAt(&in, start+175*time.Second, nil)
+	}
 }
 
 func TestConflictsAreNoFault(t *testing.T) {

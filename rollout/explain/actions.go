@@ -176,6 +176,8 @@ func (v *View) addNextStep() {
 		v.addNote("Nothing to do: " + v.outlook())
 	case v.goesOn():
 		v.addNote(words.Capitalize(v.outlook()))
+	case v.isInShortGap():
+		v.add(Action{Purpose: "Weir continues by itself when the metrics are back. To find out why they are missing", Command: v.command("check")})
 	case v.LooksWorse() && v.isRoutine(v.now):
 		v.addNote("Check the evidence. " + v.outlookIfWorse())
 	case v.WaitsForTurn():

@@ -51,6 +51,9 @@ var states = map[string]Badge{
 	v1alpha1.ReasonWaitingForPredecessor: {"Waiting", ToneStable, "○"},
 }
 
+// noMetrics is the badge of a release that waits for metrics to return, and is not Held yet.
+var noMetrics = Badge{"No metrics", ToneStable, "○"}
+
 var verdicts = map[v1alpha1.VerdictValue]Badge{
 	v1alpha1.VerdictPass:         {"Pass", ToneGood, "✓"},
 	v1alpha1.VerdictNoFailure:    {"Undecided", ToneStable, "○"},

@@ -49,7 +49,7 @@ const (
 	GroupStuck                    // It has a fault, but may still recover or roll back by itself.
 	GroupFailed
 	GroupUnderWay
-	GroupWaiting // It is paused, frozen, queued or scaled to zero, or waits for a predecessor.
+	GroupWaiting // It is paused, frozen, queued or scaled to zero, or waits for a predecessor or for metrics to return.
 	GroupStable
 )
 
@@ -86,6 +86,8 @@ func (s *Subject) Standing(now time.Time) Standing {
 	case s.needsApproval():
 		st.Badge = states[v1alpha1.ReasonWaitingForApproval]
 	case st.Badge.Tone == ToneWait, s.KeepsUpdatedPods:
+	case s.isInShortGap():
+		st.Badge, st.Group = noMetrics, GroupWaiting
 	case st.Badge.Tone == ToneCanary && s.hasFault():
 		st.Badge, st.Group = Badge{"Stuck", ToneBad, "!"}, GroupStuck
 	case s.ring != nil && s.State == v1alpha1.ReasonRolledBack: // Finished datacenters keep the new template.
@@ -141,6 +143,11 @@ func (s *Subject) isRestartStuck() bool {
 func (s *Subject) hasFault() bool {
 	return s.Wait.Reason == v1alpha1.WaitStuck || s.Wait.Reason == v1alpha1.WaitRegion || s.Wait.Obstacle.Broken ||
 		s.ring != nil && blockingGate(s.Gates) == string(v1alpha1.GateNoData)
+}
+
+// isInShortGap reports whether metrics are missing, but not for long enough to need a person.
+func (s *Subject) isInShortGap() bool {
+	return s.State == v1alpha1.ReasonWaitingForEvidence && s.Wait.Reason == v1alpha1.WaitMissingData
 }
 
 // looksHarmful reports whether the release is held because its version looks harmful.

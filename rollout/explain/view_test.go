@@ -238,6 +238,7 @@ func TestNextStep(t *testing.T) {
 		"TooLong":           {"Releasing", running, v1alpha1.WaitPods, func(r *v1alpha1.Rollout) { r.Status.Wait.Until = &metav1.Time{Time: noon.Add(-time.Hour)} }, "Releasing", "weir watch", false},
 		"UnknownReason":     {"Releasing", running, "Future", nil, "Releasing", "weir watch", false},
 		"Stuck":             {"Releasing", running, v1alpha1.WaitStuck, nil, "Stuck", "Push a fix", false},
+		"ShortGap":          {"WaitingForEvidence", running, v1alpha1.WaitMissingData, nil, "No metrics", "continues by itself", false},
 		"TimedOut":          {"Held", running, v1alpha1.WaitTimedOut, nil, "Held", "weir abort", true},
 		"Crashes":           {"Stable", idle, v1alpha1.WaitNothing, crashes, "Degraded", "weir undo pay -n shop --release 7", true},
 		"DownLongAfter":     {"ServiceDown", idle, v1alpha1.WaitNothing, promoted, "Service down", "get pods -n shop", true},

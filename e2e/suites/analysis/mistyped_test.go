@@ -35,7 +35,7 @@ func TestMistyped(t *testing.T) {
 
 	n := release(f, map[string]string{"ERROR_RATE": "0.3"})
 	r := f.Await("the release to hold for want of data", func(r *v1alpha1.Rollout) bool {
-		return framework.InState(v1alpha1.ReasonHeld)(r) || framework.Promoted(n)(r)
+		return r.Status.Wait.Reason == v1alpha1.WaitMissingData || framework.Promoted(n)(r)
 	})
 	if a := r.Status.Analysis; !framework.ReleaseAtStep(n, 0)(r) || a.Verdict != v1alpha1.VerdictNoData || !strings.Contains(a.Message, advice) {
 		t.Errorf("want the verdict NoData at the first step, with %q, got %s, %q: %s", advice, a.Verdict, a.Message, framework.Describe(r))

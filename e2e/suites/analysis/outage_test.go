@@ -52,13 +52,13 @@ func testPrometheusKilled(f *framework.Fixture) {
 	restart := f.Suspend("kill", "start", "prometheus")
 	f.Await("the verdict NoData", func(r *v1alpha1.Rollout) bool { return r.Status.Analysis.Verdict == v1alpha1.VerdictNoData })
 	f.EndStep(0)
-	held := func(r *v1alpha1.Rollout) bool {
-		return framework.ReleaseAtStep(n, 0)(r) && framework.State(r) == v1alpha1.ReasonHeld
+	waits := func(r *v1alpha1.Rollout) bool { // A short gap is not Held.
+		return framework.ReleaseAtStep(n, 0)(r) && r.Status.Wait.Reason == v1alpha1.WaitMissingData && framework.State(r) == v1alpha1.ReasonWaitingForEvidence
 	}
-	if text := framework.Message(f.Await("the release to wait for data", held)); !strings.Contains(text, "metrics, missing since") {
+	if text := framework.Message(f.Await("the release to wait for data", waits)); !strings.Contains(text, "metrics, missing since") {
 		f.T.Errorf("the message does not say what is missing: %s", text)
 	}
-	f.Consistently("the release waits for data", 5*time.Second, held)
+	f.Consistently("the release waits for data", 5*time.Second, waits)
 	restart()
 	f.Await("the promotion", framework.Promoted(n))
 }

@@ -176,7 +176,7 @@ func newFleet(t *testing.T) fleet {
 	platform.AwaitNamed("mailer", "the abort", framework.InState(v1alpha1.ReasonRolledBack))
 	platform.AwaitNamed("accounts", "the pause", framework.InState(v1alpha1.ReasonPaused))
 	platform.AwaitNamed("webhooks", "the mistake to be found", framework.InState(v1alpha1.ReasonInvalidSpec))
-	f["search"].Timeout += 2 * time.Minute // That is how long Weir waits for the first metrics.
+	f["search"].Timeout += 5 * time.Minute // Weir waits two minutes for the first metrics, and three more before it calls a person.
 	f["search"].AwaitNamed("recommendations", "its metrics to be missed", framework.InState(v1alpha1.ReasonHeld))
 	f["data"].Timeout += 5 * time.Minute // That is how long a connection may be broken.
 	ring.Await("the ring to be held", func(r *v1alpha1.CassandraRollout) bool {

@@ -21,6 +21,9 @@ func (d *decider) date(w *wait) v1alpha1.WaitStatus {
 	if before != nil {
 		s.Since = before.Since
 	}
+	if s.Reason == v1alpha1.WaitMissingData && !w.arose.IsZero() && w.arose.Before(s.Since.Time) {
+		s.Since = gate.Second(w.arose) // A soak time has hidden the start of the gap.
+	}
 	until := w.until
 	if w.reason == WaitRing || w.reason == WaitBack || w.reason == WaitRegion {
 		until = d.timeout(w, s.Since.Time, before)

@@ -160,6 +160,18 @@ func (d *decider) lacksMetrics(timeout time.Duration) *gate.Gate {
 	return g
 }
 
+// gapStart returns since when the step is known to lack metrics, or zero.
+func (d *decider) gapStart() time.Time {
+	v, began := d.verdict(), d.st.Release.VerifiedAt
+	if v == nil || began == nil {
+		return time.Time{}
+	}
+	if v.MissingSince.Before(began.Time) {
+		return began.Time
+	}
+	return v.MissingSince
+}
+
 // awaitGate waits for a gate that has not passed.
 func (d *decider) awaitGate(g *gate.Gate) {
 	w := wait{reason: WaitReason(g.Wait.Reason), short: g.Wait.Message, summary: g.Summary(), gate: g.Name, until: g.Wait.Until}
@@ -172,6 +184,7 @@ func (d *decider) awaitGate(g *gate.Gate) {
 	switch g.Wait.Reason {
 	case gate.WaitMissingData:
 		w.remedy = "Check the metric source, and that it scrapes the nodes."
+		w.arose = d.gapStart()
 	case gate.WaitTimedOut:
 		w.detail, w.decision = words.Capitalize(g.Wait.Cause)+".", "Run "+d.promoteOrAbort()
 		if gate.IsHarm(g.GateStatus) {

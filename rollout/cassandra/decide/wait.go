@@ -26,7 +26,7 @@ type wait struct {
 	obstacle v1alpha1.RingObstacle
 	// isFault is true if something is proven to be broken.
 	isFault bool
-	// arose is when the obstacle arose, and until is when the wait ends or times out. They are zero if unknown.
+	// arose is when the obstacle or the gap in the metrics arose, and until is when the wait ends or times out. They are zero if unknown.
 	arose, until time.Time
 	// soak is the soak time that has to begin anew after the wait.
 	soak time.Duration

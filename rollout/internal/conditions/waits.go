@@ -17,6 +17,8 @@ type rule struct {
 const (
 	// controllerTimeout is for the data plane and other controllers. Cloud load balancers often need a minute.
 	controllerTimeout = 2 * time.Minute
+	// metricsTimeout is for gaps in the metrics, such as a restart of Prometheus or a few failed queries.
+	metricsTimeout = 3 * time.Minute
 	// ringTimeout is for faults of a ring, which may end with the restart of a node.
 	ringTimeout = 5 * time.Minute
 	// podTimeout is for waits that include the start or the end of pods.
@@ -30,22 +32,23 @@ var rules = map[v1alpha1.WaitReason]rule{
 	v1alpha1.WaitShare:    {state: v1alpha1.ReasonWaitingForEvidence, heldAfter: podTimeout},
 	v1alpha1.WaitJob:      {state: v1alpha1.ReasonWaitingForEvidence},
 
+	v1alpha1.WaitMissingData: {state: v1alpha1.ReasonWaitingForEvidence, heldAfter: metricsTimeout},
+
 	v1alpha1.WaitPaused: {state: v1alpha1.ReasonPaused},
 	v1alpha1.WaitFrozen: {state: v1alpha1.ReasonFrozen},
 	v1alpha1.WaitQueued: {state: v1alpha1.ReasonQueued},
 
 	v1alpha1.WaitPredecessor: {state: v1alpha1.ReasonWaitingForPredecessor},
 
-	v1alpha1.WaitMissingData: {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitJobBarred:   {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitTimedOut:    {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitProblem:     {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitObstacle:    {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitTemplate:    {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitRejected:    {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitStable:      {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitWrite:       {state: v1alpha1.ReasonHeld},
-	v1alpha1.WaitHeld:        {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitJobBarred: {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitTimedOut:  {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitProblem:   {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitObstacle:  {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitTemplate:  {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitRejected:  {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitStable:    {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitWrite:     {state: v1alpha1.ReasonHeld},
+	v1alpha1.WaitHeld:      {state: v1alpha1.ReasonHeld},
 
 	v1alpha1.WaitExposure:  {heldAfter: controllerTimeout},
 	v1alpha1.WaitPin:       {heldAfter: controllerTimeout},

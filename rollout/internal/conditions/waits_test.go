@@ -20,7 +20,8 @@ func TestStateOf(t *testing.T) {
 	}{
 		{v1alpha1.StageProgressing, v1alpha1.WaitApproval, day, 0, "WaitingForApproval"},
 		{v1alpha1.StageAdopting, v1alpha1.WaitPaused, day, 0, "Paused"},
-		{v1alpha1.StageProgressing, v1alpha1.WaitMissingData, 0, day, "Held"},
+		{v1alpha1.StageProgressing, v1alpha1.WaitMissingData, 179 * time.Second, 0, "WaitingForEvidence"},
+		{v1alpha1.StageProgressing, v1alpha1.WaitMissingData, 3 * time.Minute, 0, "Held"},
 		{v1alpha1.StageProgressing, v1alpha1.WaitShare, time.Minute, 0, "WaitingForEvidence"},
 		{v1alpha1.StageProgressing, v1alpha1.WaitShare, 15 * time.Minute, 0, "Held"},
 		{v1alpha1.StageRollingBack, v1alpha1.WaitExposure, 119 * time.Second, 0, "RollingBack"},
