@@ -373,6 +373,9 @@ func (r *Reconciler) observeAnalysis(ctx context.Context, o *observation) error 
 	default:
 		o.input.Problems = append(o.input.Problems, problems...)
 	}
+	if err := r.observeSources(ctx, o); err != nil {
+		return err
+	}
 	return r.observeUnmeasurable(ctx, o)
 }
 

@@ -72,7 +72,7 @@ type ApprovalSpec struct {
 	// targetRef names the Rollout or CassandraRollout.
 	// +required
 	TargetRef ApprovalTarget `json:"targetRef"`
-	// release is the target's status.release.number. To expedite status.next, it is one more.
+	// release is the target's status.release.number. To expedite or promote status.next, it is one more.
 	// +required
 	// +kubebuilder:validation:Minimum=1
 	Release int64 `json:"release"`

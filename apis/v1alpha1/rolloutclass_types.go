@@ -210,13 +210,13 @@ type ClassStatus struct {
 	Generation int64 `json:"generation,omitempty"`
 }
 
-// NextStatus is a version whose release waits for a Freeze, a window or the limit of its class.
+// NextStatus is a version whose release waits for a Freeze, a window, a predecessor, a MetricSource or the limit of its class.
 type NextStatus struct {
 	// revision of the version.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Revision string `json:"revision,omitempty"`
-	// reason is Frozen, Queued or WaitingForPredecessor.
+	// reason is Frozen, Queued, WaitingForPredecessor or, for a MetricSource, WaitingForEvidence.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	Reason string `json:"reason,omitempty"`

@@ -90,7 +90,7 @@ const (
 	WaitApproval    WaitReason = "Approval"      // a person or a system
 	WaitHold        WaitReason = "Hold"          // the end of the soak time
 	WaitAnalysis    WaitReason = "Analysis"      // a verdict
-	WaitMissingData WaitReason = "MissingData"   // metrics
+	WaitMissingData WaitReason = "MissingData"   // metrics, or their source before a release
 	WaitShare       WaitReason = "MeasuredShare" // the measured traffic to match the weight
 	WaitJob         WaitReason = "Job"           // a Job to end
 	WaitJobBarred   WaitReason = "JobBarred"     // a Job that cannot start

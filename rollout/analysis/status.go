@@ -31,10 +31,11 @@ const (
 	reasonUnreachable = "Unreachable"
 )
 
-// Intervals between probes of a MetricSource. A failing source is probed more often, to notice its recovery.
+// Intervals between probes of a MetricSource. A release may begin until a probe has found an outage, and waits until one
+// has found its end. So a failing source is probed more often, and so is Prometheus, where a probe costs almost nothing.
 const (
 	probeInterval      = time.Minute
-	probeRetryInterval = 15 * time.Second
+	shortProbeInterval = 15 * time.Second
 	maxMessage         = 512
 )
 
@@ -158,11 +159,14 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 		ready.Message = "accepts connections"
 	}
 	interval := probeInterval
+	if source.Spec.Prometheus != nil {
+		interval = shortProbeInterval
+	}
 	if _, problem := namespaceSelector(source); problem != "" {
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonSelector, words.Clip(problem, maxMessage)
 	} else if err := s.Prober.Probe(ctx, source); err != nil {
 		ready.Status, ready.Reason, ready.Message = metav1.ConditionFalse, reasonUnreachable, words.Clip(err.Error(), maxMessage)
-		interval = probeRetryInterval
+		interval = shortProbeInterval
 	}
 	changed := source.DeepCopy()
 	changed.Status.ObservedGeneration = source.Generation
@@ -173,6 +177,18 @@ func (s *SourceStatus) Reconcile(ctx context.Context, request reconcile.Request)
 		}
 	}
 	return reconcile.Result{RequeueAfter: interval}, nil
+}
+
+// Outage returns the Ready condition of a source whose latest probe has failed, or nil. source may be nil.
+func Outage(source *v1alpha1.MetricSource) *metav1.Condition {
+	if source == nil {
+		return nil
+	}
+	ready := meta.FindStatusCondition(source.Status.Conditions, v1alpha1.ConditionReady)
+	if ready == nil || ready.Reason != reasonUnreachable {
+		return nil
+	}
+	return ready
 }
 
 // writeStatus updates the status with optimistic locking. A conflict causes another reconcile.

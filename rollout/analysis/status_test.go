@@ -148,9 +148,19 @@ func TestSourceStatus(t *testing.T) {
 	}
 	check("a source that answers is ready, and that is written once", "True Answering answers queries", 1, probeInterval)
 	down = errors.New("cannot query http://prometheus:9090: connection refused")
-	check("an outage is reported and probed more often", "False Unreachable cannot query http://prometheus:9090: connection refused", 2, probeRetryInterval)
+	check("an outage is reported and probed more often", "False Unreachable cannot query http://prometheus:9090: connection refused", 2, shortProbeInterval)
 	down = nil
 	check("its end shows too", "True Answering answers queries", 3, probeInterval)
+
+	prometheus := &v1alpha1.MetricSource{}
+	if err := c.Get(t.Context(), request.NamespacedName, prometheus); err != nil {
+		t.Fatal(err)
+	}
+	prometheus.Spec.Prometheus = &v1alpha1.PrometheusSource{}
+	if err := c.Update(t.Context(), prometheus); err != nil {
+		t.Fatal(err)
+	}
+	check("Prometheus is always probed often", "True Answering answers queries", 3, shortProbeInterval)
 
 	if err := c.Delete(t.Context(), source("prom", true)); err != nil {
 		t.Fatal(err)

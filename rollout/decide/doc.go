@@ -46,6 +46,7 @@
 //	restart.go      when Weir replaces stable pods itself, with restart_*.go
 //	injected.go     broken containers that admission has added
 //	fleet.go        Freezes and classes, with slot.go and classapprovals.go
+//	source.go       waits for a MetricSource that is down
 //	config.go       waits for versioned ConfigMaps
 //	replace.go      capacity.type Replace, with replicaset_replace*.go
 //	strategy.go     the interface through which these files manage pods

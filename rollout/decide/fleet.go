@@ -72,22 +72,22 @@ func (d *description) hasNewClassConditions() bool {
 	})
 }
 
-// awaitTurn reports whether its ConfigMaps, Freezes, windows, predecessors and the limit of the class let the release
-// of the workload's template begin. It must be the last check before start, because WaitQueued reserves a slot.
+// awaitTurn reports whether its ConfigMaps, Freezes, windows, predecessors, its MetricSources and the limit of the class
+// let the release of the workload's template begin. It must be the last check before start, because WaitQueued reserves a slot.
 func (d *decider) awaitTurn() bool {
 	if !d.awaitConfig() {
 		return false
 	}
 	f := &d.in.Fleet
 	switch {
-	case f.NoStart == nil && f.Limit == 0 && len(f.Predecessors) == 0, d.approvals.NextExpedite() != nil:
+	case f.NoStart == nil && f.Limit == 0 && len(f.Predecessors) == 0 && !d.lacksSource(), d.approvals.NextExpedite() != nil:
 		return true
 	case !d.in.Fresh:
 		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
 	}
 	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}
 	var wait Waiting
-	switch freeze := d.templateFreeze(); {
+	switch freeze := d.templateBlocker(); {
 	case freeze != nil && d.mayBeginEarly():
 		return true
 	case freeze != nil:
@@ -108,8 +108,11 @@ func (d *decider) awaitTurn() bool {
 }
 
 func frozenState(f *gate.Freeze) string {
-	if f.Predecessor != nil {
+	switch {
+	case f.Predecessor != nil:
 		return v1alpha1.ReasonWaitingForPredecessor
+	case f.Source != "":
+		return v1alpha1.ReasonWaitingForEvidence
 	}
 	return v1alpha1.ReasonFrozen
 }
@@ -118,6 +121,9 @@ func frozenWait(f *gate.Freeze) Waiting {
 	w := Waiting{Reason: WaitFrozen, Message: f.WaitingFor, Summary: "Waiting for " + cmp.Or(f.Event, f.WaitingFor), Until: f.End}
 	if f.Predecessor != nil {
 		w.Reason, w.Predecessor = WaitPredecessor, f.Predecessor
+	}
+	if f.Source != "" {
+		w.Reason = WaitMissingData
 	}
 	return w
 }
@@ -158,6 +164,14 @@ func (d *draft) recordExpedite(a *v1alpha1.Approval) {
 	d.event(EventNormal, "Expedited", "Expedite", fmt.Sprintf("%s is expedited by %s%s", d.releaseTitle(), r.ExpeditedBy, words.Because(words.Plain(a.Spec.Reason))))
 }
 
+// templateBlocker is like templateFreeze, but also returns the outage of a MetricSource. It needs live reads.
+func (o *observation) templateBlocker() *gate.Freeze {
+	if f := o.templateFreeze(); f != nil || !o.templateNeedsSource() {
+		return f
+	}
+	return o.in.DownSource.freeze()
+}
+
 // templateFreeze returns the Freeze, window or predecessor that keeps the workload's template from beginning unless
 // it is expedited, or nil.
 func (o *observation) templateFreeze() *gate.Freeze {
@@ -170,8 +184,8 @@ func (o *observation) templateFreeze() *gate.Freeze {
 	return o.templatePredecessor().Freeze()
 }
 
-// freeze returns what keeps the running release from growing: a Freeze, a window, a predecessor or the lack of a slot.
-// It returns nil if the release may grow.
+// freeze returns what keeps the running release from growing: a Freeze, a window, a predecessor, a MetricSource or the
+// lack of a slot. It returns nil if the release may grow.
 func (o *observation) freeze() *gate.Freeze {
 	if f := o.scheduledFreeze(); f != nil || !o.lacksSlot() {
 		return f
@@ -188,7 +202,7 @@ func (o *observation) scheduledFreeze() *gate.Freeze {
 	case recordedVersion(o.st).asPromoted(o.old.History).isReturn(o.old.History):
 		return o.releasePredecessor().Freeze()
 	case o.stage == v1alpha1.StageProgressing && o.isDormant() && r.StepIndex == 0 && r.ExposedSeconds == 0:
-		return cmp.Or(o.in.Fleet.NoStart, o.releasePredecessor().Freeze())
+		return cmp.Or(o.in.Fleet.NoStart, o.releasePredecessor().Freeze(), o.sourceFreeze())
 	default:
 		return cmp.Or(o.in.Fleet.NoGrowth, o.releasePredecessor().Freeze())
 	}
@@ -264,10 +278,15 @@ func (d *description) describeNext() report {
 	version := d.title(d.next.Revision)
 	r := report{State: conditions.State{Reason: d.next.Reason}, summary: version + " waits for " + d.waiting.Message}
 	r.Message = r.summary + ", which limits concurrent releases"
-	if f := d.templateFreeze(); f != nil {
+	if f := d.templateBlocker(); f != nil {
 		r.Message, r.summary = r.summary, version+" waits for "+cmp.Or(f.Event, f.WaitingFor)
 		if f.Predecessor != nil {
 			d.describePredecessor(&r, f)
+			return r
+		}
+		if f.Source != "" {
+			r.Reason = d.waitState()
+			d.describeSource(&r, f)
 			return r
 		}
 		r.Message += freezeReason(f)
@@ -289,6 +308,8 @@ func (d *description) describePolicy(r *report) {
 	switch f := d.freeze(); {
 	case d.waiting.Reason == WaitPredecessor && f != nil:
 		d.describePredecessor(r, f)
+	case d.waiting.Reason == WaitMissingData && f != nil && f.Source != "":
+		d.describeSource(r, f)
 	case d.waiting.Reason == WaitFrozen && f != nil:
 		r.add("Releases are frozen" + freezeReason(f))
 		r.offer("To continue now, despite Freezes, windows and the queue, a user with the verb expedite can run " + words.Command("expedite", d.reference()))

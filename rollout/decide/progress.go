@@ -140,11 +140,15 @@ func (d *description) timedWait() v1alpha1.WaitStatus {
 // gapStart returns since when the awaited metrics are known to be missing, or zero. A soak time or a scaling of the
 // workload may have hidden part of the gap behind another wait.
 func (d *description) gapStart() time.Time {
-	v := d.stepVerdict()
-	if d.waiting.Reason != WaitMissingData || v == nil || v.MissingSince.IsZero() {
-		return time.Time{}
+	v, next := d.stepVerdict(), &d.st.Next
+	switch {
+	case d.waiting.Reason != WaitMissingData:
+	case next.Since != nil:
+		return latest(d.in.DownSource.Since, next.Since.Time)
+	case v != nil && !v.MissingSince.IsZero():
+		return latest(v.MissingSince, v.StepStart)
 	}
-	return latest(v.MissingSince, v.StepStart)
+	return time.Time{}
 }
 
 func (d *description) progress() progress {

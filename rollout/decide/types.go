@@ -48,6 +48,8 @@ type Input struct {
 	Preview *Backend
 	// Verdict is the result of the analysis, or nil before its first evaluation.
 	Verdict *gate.Verdict
+	// DownSource is a MetricSource that the analysis needs and that does not answer, if any.
+	DownSource SourceOutage
 	// FindsLeaks is true if the analysis has a Gauge with a limit.
 	FindsLeaks bool
 	// Measured is the canary's share of the traffic, or nil if it is not measured.

@@ -275,6 +275,8 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 	}
 	v.addAcceptance("If the difference is on purpose")
 	switch h := decide.Replacement(v.History, r.Status.Record.Core); {
+	case v.WaitsForSource():
+		v.addPromotion("To release it to all users without metrics", "")
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
 		v.addPromotion("To replace the only pod without steps", "")
 	case v.IsPaused && v.Behind() != "": // Resuming ends this release.

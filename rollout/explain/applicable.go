@@ -21,7 +21,7 @@ func (s Subject) Applicable(action v1alpha1.ApprovalAction, gate string) error {
 func Applicable(r *v1alpha1.Rollout, action v1alpha1.ApprovalAction, gate string) error {
 	stage := r.Status.Release.Stage
 	underWay := stage == v1alpha1.StageProgressing || stage == v1alpha1.StagePromoting
-	if s := SubjectOf(r); s.HasWaitingVersion() && action == v1alpha1.ActionExpedite {
+	if s := SubjectOf(r); s.mayPrecedeRelease(action) {
 		return nil
 	} else if s.IsBeforeRelease() && (action != v1alpha1.ActionAbort || !s.KeepsUpdatedPods) {
 		return s.notBegun(action)

@@ -36,6 +36,9 @@ func (s *Subject) preconditions(verb string, args []string) string {
 		release, revision := s.Target(v1alpha1.ActionExpedite)
 		return fmt.Sprintf(" --release %d --revision %s%s", release, revision, uid)
 	}
+	if verb == "promote" && s.WaitsForSource() {
+		return fmt.Sprintf(" --release %d --revision %s%s", s.Release.Number+1, s.Next.Revision, uid)
+	}
 	if release, revision, ok := s.Upcoming(); ok && slices.Contains(args, "--revert") {
 		if revision != "" {
 			revision = " --revision " + revision

@@ -90,6 +90,8 @@ func (s *Subject) skippedWaits() string {
 	switch {
 	case s.ring != nil:
 		return "Freezes and the wait for templates"
+	case s.WaitsForSource():
+		return "the wait for the MetricSource before the first step, Freezes, windows, spec.releaseAfter and the queue"
 	case len(s.rollout.Spec.ReleaseAfter) > 0:
 		return "Freezes, windows, spec.releaseAfter and the queue"
 	}

@@ -13,6 +13,9 @@ import (
 // PromotionSkips describes all that a promotion would give up now. It is empty if no gate is left to skip.
 func (s *Subject) PromotionSkips() string {
 	switch {
+	case s.WaitsForSource():
+		return "This skips the wait for the MetricSource and all steps, with their soak times, smoke tests and approvals, except those that a class requires. " +
+			"Nothing judges the version while the source is down."
 	case s.Release.Stage != v1alpha1.StageProgressing:
 		return ""
 	case s.ring != nil:

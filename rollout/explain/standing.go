@@ -176,7 +176,7 @@ func (s *Subject) isOnlyDegraded(now time.Time) bool {
 	return s.health() == Degraded && (s.State == v1alpha1.ReasonStable || states[s.State].Tone == ToneCanary && !s.hasFailed() && s.isRoutine(now))
 }
 
-// WaitsForTurn reports whether a version waits for a Freeze, a window, a slot or a predecessor.
+// WaitsForTurn reports whether a version waits for a Freeze, a window, a slot, a predecessor or a MetricSource.
 func (s *Subject) WaitsForTurn() bool {
 	return s.HasWaitingVersion() || s.State == v1alpha1.ReasonFrozen || s.State == v1alpha1.ReasonQueued ||
 		s.Wait.Reason == v1alpha1.WaitFrozen || s.Wait.Reason == v1alpha1.WaitQueued || s.Wait.Reason == v1alpha1.WaitPredecessor

@@ -12,8 +12,17 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// HasWaitingVersion reports whether a version waits for a Freeze, a window, a slot or a predecessor before its release begins.
+// HasWaitingVersion reports whether a version waits for a Freeze, a window, a slot, a predecessor or a MetricSource before
+// its release begins.
 func (s *Subject) HasWaitingVersion() bool { return s.Next.Revision != "" }
+
+// WaitsForSource reports whether a version waits for a MetricSource before its release begins.
+func (s *Subject) WaitsForSource() bool { return s.Next.Reason == v1alpha1.ReasonWaitingForEvidence }
+
+// mayPrecedeRelease reports whether a decision is about the version that waits, and not about the latest release.
+func (s *Subject) mayPrecedeRelease(action v1alpha1.ApprovalAction) bool {
+	return action == v1alpha1.ActionExpedite && s.HasWaitingVersion() || action == v1alpha1.ActionPromote && s.WaitsForSource()
+}
 
 // isGoingBack reports whether the version that waits was stable before.
 func (s *Subject) isGoingBack() bool {
@@ -85,10 +94,9 @@ func withdrawHint(r *v1alpha1.Rollout) string {
 		s.Release.Number, s.queuedName(), s.VersionName(r.Status.Canary.Revision))
 }
 
-// Target returns the release and the revision that an Approval with action must name. Only Expedite
-// can name a release that has not begun.
+// Target returns the release and the revision that an Approval with action must name.
 func (s *Subject) Target(action v1alpha1.ApprovalAction) (release int64, revision string) {
-	if action == v1alpha1.ActionExpedite && s.HasWaitingVersion() {
+	if s.mayPrecedeRelease(action) {
 		return s.Release.Number + 1, s.Next.Revision
 	}
 	return s.Release.Number, s.Revision
@@ -122,6 +130,10 @@ func (s *Subject) notBegun(action v1alpha1.ApprovalAction) error {
 	if s.gitTool() != "" {
 		withdraw = "revert the change in Git"
 	}
-	return fmt.Errorf("%s of %s is %s and its release has not begun, so there is nothing to %s. To begin it now, despite %s, someone with the verb expedite can run '%s'. To withdraw it, %s",
-		s.VersionName(s.Next.Revision), s.Title, s.Next.Reason, strings.ToLower(string(action)), s.skippedWaits(), s.command("expedite"), withdraw)
+	state := "is " + s.Next.Reason
+	if s.WaitsForSource() {
+		state = "waits for its MetricSource"
+	}
+	return fmt.Errorf("%s of %s %s and its release has not begun, so there is nothing to %s. To begin it now, despite %s, someone with the verb expedite can run '%s'. To withdraw it, %s",
+		s.VersionName(s.Next.Revision), s.Title, state, strings.ToLower(string(action)), s.skippedWaits(), s.command("expedite"), withdraw)
 }

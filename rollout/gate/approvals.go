@@ -22,6 +22,8 @@ type Subject struct {
 	Revision string
 	// Next is the revision that the next release would have, if any. It can be expedited before it begins.
 	Next string
+	// IsNextWaiting is true if the status shows a version that waits for its turn. That can be promoted in advance.
+	IsNextWaiting bool
 	// Class has the approvals that the class requires. They replace the steps' gates of the same names.
 	Class []v1alpha1.ClassApproval
 	// Gates returns the gates of a step, or nil. Steps is the number of steps.
@@ -54,7 +56,8 @@ func SubjectOf(rollout *v1alpha1.Rollout) Subject {
 	return Subject{
 		Name: rollout.Name, UID: rollout.UID,
 		Release: &rollout.Status.Release, Revision: rollout.Status.Canary.Revision, Next: rollout.Status.Next.Revision,
-		Gates: func(step int) *v1alpha1.Gates { return steps[step].Gates }, Steps: len(steps),
+		IsNextWaiting: rollout.Status.Next.Revision != "",
+		Gates:         func(step int) *v1alpha1.Gates { return steps[step].Gates }, Steps: len(steps),
 	}
 }
 
@@ -260,8 +263,10 @@ func (a *Approvals) answer(item *v1alpha1.Approval, after *v1alpha1.ReleaseStatu
 		return no(v1alpha1.ReasonNotAsked, "spec.approver is empty: name yourself in spec.approver.username")
 	case after.Command == CommandOf(item):
 		return Answer{Counted: true, Reason: v1alpha1.ReasonCounted, Message: "it was followed"}, true
-	case a.expeditesNext(item):
+	case item.Spec.Action == v1alpha1.ActionExpedite && a.namesNext(item):
 		return expedited(item), true
+	case item.Spec.Action == v1alpha1.ActionPromote && a.namesNext(item) && before.IsNextWaiting:
+		return Answer{}, false
 	case !slices.Contains(a.release, item):
 		return no(v1alpha1.ReasonWrongRelease, fmt.Sprintf("it names release %d of revision %s, and the newest is release %d of revision %s",
 			item.Spec.Release, item.Spec.Revision, before.Release.Number, before.Revision))

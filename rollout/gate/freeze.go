@@ -32,17 +32,24 @@ type Freeze struct {
 	// Predecessor is set if an entry of spec.releaseAfter stops the release. Remedy then says what a person can do, if anything.
 	Predecessor *v1alpha1.PredecessorStatus
 	Remedy      string
+	// Source is set if the release waits for that MetricSource to answer. Reason is then its error, and Remedy is set.
+	Source string
 }
 
 // NextExpedite returns the oldest Approval that expedites the release of Subject.Next, or nil. For the
 // current release, use Command.
 func (a *Approvals) NextExpedite() *v1alpha1.Approval {
-	return oldest(a.all, v1alpha1.ActionExpedite, a.expeditesNext)
+	return oldest(a.all, v1alpha1.ActionExpedite, a.namesNext)
 }
 
-func (a *Approvals) expeditesNext(item *v1alpha1.Approval) bool {
+// NextPromote is like NextExpedite, for an Approval that promotes that release once it has begun.
+func (a *Approvals) NextPromote() *v1alpha1.Approval {
+	return oldest(a.all, v1alpha1.ActionPromote, a.namesNext)
+}
+
+func (a *Approvals) namesNext(item *v1alpha1.Approval) bool {
 	s := &item.Spec
-	return s.Action == v1alpha1.ActionExpedite && s.Approver != nil && s.Release == a.subject.Release.Number+1 && s.Revision == a.subject.Next
+	return s.Approver != nil && s.Release == a.subject.Release.Number+1 && s.Revision == a.subject.Next
 }
 
 // answerExpedite answers an Expedite of the current release.

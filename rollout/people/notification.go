@@ -43,6 +43,8 @@ type notification struct {
 	isHarmful bool
 	// predecessor is set if the notification is about a wait for it.
 	predecessor *v1alpha1.PredecessorStatus
+	// isAboutSource is true if a version has waited too long for a MetricSource.
+	isAboutSource bool
 	// isSilent is true if the notification is not worth a message now, but keeps an earlier one up to date.
 	isSilent bool
 }
@@ -135,6 +137,9 @@ func faultsOf(r *explain.Subject) (all []notification) {
 			n.due, n.isHarmful = lastTransition(r), true
 		case r.Wait.Predecessor.NeedsPerson():
 			continue // See predecessorNotifications.
+		case r.WaitsForSource() && r.Wait.Reason == v1alpha1.WaitMissingData:
+			n.about, n.round, n.isAboutSource = "MetricSource", "@"+r.Next.Revision, true
+			n.due = cmp.Or(r.Wait.Since, &metav1.Time{}).Time
 		case r.Release.Stage == v1alpha1.StageAborted && (r.Wait.Reason == "" || r.Release.Recheck.Outage != ""):
 			continue // The message about the rollback says it.
 		default:
@@ -330,7 +335,8 @@ func reviewNotifications(r *explain.Subject, before *entry, to listener, now tim
 // isIdle reports whether r is stable, or differs from that only in a version that waits. Thousands may
 // wait, so they must not take up room in the history.
 func isIdle(r *explain.Subject) bool {
-	waits := r.State == v1alpha1.ReasonFrozen || r.State == v1alpha1.ReasonQueued || r.State == v1alpha1.ReasonWaitingForPredecessor
+	waits := r.State == v1alpha1.ReasonFrozen || r.State == v1alpha1.ReasonQueued || r.State == v1alpha1.ReasonWaitingForPredecessor ||
+		r.State == v1alpha1.ReasonWaitingForEvidence
 	return r.State == v1alpha1.ReasonStable ||
 		waits && !r.Release.Stage.UnderWay() && r.Release.Stage != v1alpha1.StageAborted && r.Release.Recheck.Outage == ""
 }

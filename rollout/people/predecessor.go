@@ -39,7 +39,7 @@ func predecessorNotifications(r *explain.Subject) []notification {
 
 // isBeforeRelease reports whether n is about a version that waits to begin, and not about the latest release of r.
 func (n notification) isBeforeRelease(r *explain.Subject) bool {
-	return n.predecessor != nil && !r.Release.Stage.UnderWay()
+	return (n.predecessor != nil || n.isAboutSource) && !r.Release.Stage.UnderWay()
 }
 
 // predecessorNotice says what a version waits for, and how that one is doing.

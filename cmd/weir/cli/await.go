@@ -82,6 +82,8 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
 	promotes := a.Spec.Action == v1alpha1.ActionPromote
 	switch gates := s.MissingClassApprovals(); {
+	case promotes && s.HasWaitingVersion() && !s.WaitsForSource():
+		return fmt.Sprintf("The command takes effect when the release begins. That waits for %s.", s.WaitingFor(time.Now()))
 	case a.Spec.Release != s.Release.Number:
 	case promotes && len(gates) > 0:
 		return fmt.Sprintf("The command takes effect after the approval %s, which class %s requires. To approve, run '%s'.",

@@ -58,7 +58,8 @@ verdicts. A failing analysis still rolls a Rollout back. The command lists what 
 standard error. On a terminal, it asks first. To pass only one approval, use 'approve'.
 
 It waits for the approvals that the Rollout's class requires, for a Freeze that holds all
-progress, and for the Rollouts in spec.releaseAfter.
+progress, and for the Rollouts in spec.releaseAfter. It also releases a version that waits for a
+MetricSource that is down.
 
 For a Cassandra ring, it skips the gates of all datacenters and those between them, and metrics
 can no longer stop the release. Weir still checks the ring before each restart, and asks for

@@ -93,6 +93,9 @@ func expediteSkips(s *explain.Subject) string {
 		}
 		waits = "Freezes, windows, the queue and the wait for " + words.List(titles, len(titles)) + " (spec.releaseAfter)"
 	}
+	if s.WaitsForSource() {
+		waits = "the wait for the MetricSource before the first step, " + waits
+	}
 	text := "This skips " + waits + ". The release still runs all its steps."
 	if s.WaitsForTurn() {
 		text += " It now waits for " + s.WaitingFor(time.Now()) + "."

@@ -30,7 +30,8 @@ func (s *session) expediteCommand() *cobra.Command {
 		Use:   "expedite NAME",
 		Short: "Exempt one release from Freezes, windows, the queue and the wait for other releases",
 		Long: `Exempt one release from Freezes, windows, the queue and the wait for the Rollouts in
-spec.releaseAfter. It still runs all its steps and needs all its approvals.
+spec.releaseAfter. It still runs all its steps and needs all its approvals. It also begins while
+its MetricSource is down, but then stays at its first step until metrics arrive or you promote it.
 
 For a Cassandra ring, it also ends the wait for templates. The release then begins with those
 that have arrived, even if other racks or an earlier datacenter lack theirs. A Freeze that

@@ -7,6 +7,7 @@ import (
 
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	ctrlcontroller "sigs.k8s.io/controller-runtime/pkg/controller"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
@@ -16,6 +17,10 @@ import (
 	"github.com/weir-dev/weir/metrics/evaluate"
 	"github.com/weir-dev/weir/rollout/analysis"
 )
+
+// probeWorkers is how many MetricSources are probed at a time. One that hangs must not delay the releases that wait
+// for another.
+const probeWorkers = 8
 
 // evidence groups the components of the analysis: metric sources, the template catalog and the evaluator.
 type evidence struct {
@@ -52,6 +57,7 @@ func (e evidence) addStatuses(mgr manager.Manager) error {
 		addTemplates("clusteranalysistemplate", &v1alpha1.ClusterAnalysisTemplate{}, &v1alpha1.ClusterAnalysisTemplateList{}, true),
 		builder.ControllerManagedBy(mgr).Named("metricsource").
 			For(&v1alpha1.MetricSource{}, builder.WithPredicates(specChanged())).
+			WithOptions(ctrlcontroller.Options{MaxConcurrentReconciles: probeWorkers}).
 			Complete(e.sources.pruned(&analysis.SourceStatus{Reader: mgr.GetCache(), Writer: mgr.GetClient(), Prober: e.sources})),
 	)
 	if err != nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/providers/split"
 	"github.com/weir-dev/weir/rollout"
+	"github.com/weir-dev/weir/rollout/analysis"
 )
 
 type queue = workqueue.TypedRateLimitingInterface[reconcile.Request]
@@ -150,6 +151,11 @@ func (w watches) bySource(ctx context.Context, _ client.Object) []reconcile.Requ
 	return w.requests(ctx, func(r *v1alpha1.Rollout) bool { return r.Spec.Analysis != nil || r.Status.Class.Name != "" })
 }
 
+// byOutage maps a MetricSource to the Rollouts that may be waiting for it.
+func (w watches) byOutage(ctx context.Context, _ client.Object) []reconcile.Request {
+	return w.requests(ctx, mayBeFrozen)
+}
+
 // templates maps a MetricSource to every template of a list's kind.
 func (w watches) templates(empty client.ObjectList) handler.MapFunc {
 	return func(ctx context.Context, _ client.Object) []reconcile.Request {
@@ -264,6 +270,7 @@ func (w watches) sources(c, unlabeled cache.Cache) []source.Source {
 		source.Kind[client.Object](c, &v1alpha1.AnalysisTemplate{}, mapped(w.byKind(templateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.ClusterAnalysisTemplate{}, mapped(w.byKind(clusterTemplateKind)), specChanged()),
 		source.Kind[client.Object](c, &v1alpha1.MetricSource{}, mapped(w.bySource), specChanged()),
+		source.Kind[client.Object](c, &v1alpha1.MetricSource{}, mapped(w.byOutage), outageChanged()),
 		// These are for the changes that take traffic away from a canary.
 		source.Kind[client.Object](c, emptyDeployment(), w.templateHandler()),
 		source.Kind(c, &appsv1.ReplicaSet{}, w.outageHandler()),
@@ -281,6 +288,15 @@ func claimChanged() predicate.Predicate {
 		old, wasRollout := e.ObjectOld.(*v1alpha1.Rollout)
 		now, isRollout := e.ObjectNew.(*v1alpha1.Rollout)
 		return wasRollout && isRollout && rollout.ClaimsRoutes(old) != rollout.ClaimsRoutes(now)
+	}}
+}
+
+// outageChanged returns a predicate that ignores the updates of a MetricSource, unless an outage begins or ends.
+func outageChanged() predicate.Predicate {
+	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
+		old, _ := e.ObjectOld.(*v1alpha1.MetricSource)
+		now, _ := e.ObjectNew.(*v1alpha1.MetricSource)
+		return (analysis.Outage(old) == nil) != (analysis.Outage(now) == nil)
 	}}
 }
 

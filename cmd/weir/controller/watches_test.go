@@ -99,6 +99,26 @@ func TestWatches(t *testing.T) {
 	}
 }
 
+func TestOutageWakesWaitingVersions(t *testing.T) {
+	source := func(reason, message string) *v1alpha1.MetricSource {
+		ready := metav1.Condition{Type: v1alpha1.ConditionReady, Reason: reason, Message: message}
+		return &v1alpha1.MetricSource{Status: v1alpha1.MetricSourceStatus{Conditions: []metav1.Condition{ready}}}
+	}
+	down := source("Unreachable", "connection refused")
+	if !outageChanged().Update(event.UpdateEvent{ObjectOld: down, ObjectNew: source("Answering", "")}) {
+		t.Error("the end of an outage is ignored")
+	}
+	if outageChanged().Update(event.UpdateEvent{ObjectOld: down, ObjectNew: source("Unreachable", "timeout")}) {
+		t.Error("another error causes reconciles")
+	}
+
+	waiting := newRollout("api", analyzed, func(r *v1alpha1.Rollout) { r.Status.Next.Revision = "w2" })
+	w := watches{cached: fake.NewClientBuilder().WithScheme(daemon.NewScheme()).WithObjects(newRollout("web", analyzed), waiting).Build()}
+	if diff := cmp.Diff(named("shop", "api"), w.byOutage(t.Context(), down)); diff != "" {
+		t.Errorf("only a version that waits is woken: -want, +got:\n%s", diff)
+	}
+}
+
 // order takes n items from q and returns their names.
 func order(q priorityqueue.PriorityQueue[reconcile.Request], n int) []string {
 	var out []string

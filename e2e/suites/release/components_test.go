@@ -84,8 +84,9 @@ func TestPrometheusOutage(t *testing.T) {
 	f.Manage(v1alpha1.RolloutSpec{
 		Traffic: framework.RouteRefs(), Analysis: f.ErrorAnalysis(), Steps: []v1alpha1.Step{framework.Weight(20), framework.Hold(100, "1s")},
 	})
-	start := f.Suspend("stop", "start", "prometheus")
 	f.Push("v2", nil)
+	f.Await("the release to begin", framework.InStage(v1alpha1.StageProgressing)) // None begins during the outage.
+	start := f.Suspend("stop", "start", "prometheus")
 	r := f.Await("the release to wait for data", func(r *v1alpha1.Rollout) bool {
 		return r.Status.Analysis.Verdict == v1alpha1.VerdictNoData && framework.AtStep(0)(r)
 	})
