@@ -29,6 +29,8 @@ type Config struct {
 	Autoscaler int
 	// Fleet is how many of 100 faults concern the class, the Freezes or the queue.
 	Fleet int
+	// SourceOutages is how many of 100 faults concern an outage of the MetricSource.
+	SourceOutages int
 	// Removals is how many of 100 faults delete, rename, uninstall or install the workload.
 	Removals int
 	// Orderly leaves the pushes of other versions to a chain.

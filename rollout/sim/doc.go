@@ -103,6 +103,8 @@
 //	NoPromotionWithoutUsers        W  a version gets all traffic after a smaller share, or is promoted, only once it has served users
 //	NoStepEndsUnseen               W  a step with traffic ends only while the analysis has samples of the canary
 //	UnscrapedCanaryHasNoTraffic    S  at rest, a canary has no traffic while only stable is scraped, and has it back afterward
+//	NoVersionStartsBlind           W  while the MetricSource is down and stable serves, no new version may get its first requests unless a user insists
+//	UrgentVersionsNeedNoSource     W  no revert, no restart and no version of a service that is down waits for the MetricSource
 //	NoWriteOverloadsPods           W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.

@@ -333,6 +333,8 @@ type environment struct {
 	config   sharedConfig
 	balancer balancer
 	removal  removal
+	// sourceDownSince is zero while the MetricSource answers.
+	sourceDownSince time.Time
 	// member is nil unless the Rollout is part of a chain.
 	member *chain.Member
 	// touched is true if an object has changed since the last CheckState.

@@ -35,6 +35,8 @@ type fleet struct {
 type policy struct {
 	noStart, noGrowth, full, revertsFull, missing bool
 	approvals                                     []v1alpha1.ClassApproval
+	// isBlind is true if the analysis decides, and its MetricSource is down.
+	isBlind bool
 }
 
 // isFull reports whether other Rollouts use all slots of a kind.
@@ -200,6 +202,7 @@ func (p *process) observeFleet(in *decide.Input) {
 		f.Class, f.ClassRevision = v1alpha1.ClassStatus{Name: c.Name, Generation: c.Generation}, strconv.FormatInt(c.Generation, 10)
 		f.Limit, f.IsFull, f.Approvals = c.Spec.Policy.MaxConcurrentReleases, p.policy.full, c.Spec.Policy.Approvals
 	}
+	p.observeSource(in)
 }
 
 // decideWithSlot calls the core. If the release lacks only a slot and one is free, it calls it again.

@@ -271,6 +271,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 		env.violate("H1", "the status allows routing rules that no step has")
 	}
 	env.checkPolicy(p, old, now)
+	env.checkSource(p, old, now)
 	env.checkWaits(old, now)
 	env.checkTrafficEdit(p, old, now)
 	env.noteSpared(p, old, now)

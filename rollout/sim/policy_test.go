@@ -172,7 +172,7 @@ func (env *environment) checkPolicyAtRest() {
 		return
 	}
 	env.checkSlotAtRest()
-	if queued := p.decision.Waiting.Reason == decide.WaitQueued; queued != (st.Next.Revision != "" && p.decision.Waiting.Reason != decide.WaitPredecessor || st.Record.SlotRequestTime != nil) || st.Class.Name != ro.class.Name {
+	if queued := p.decision.Waiting.Reason == decide.WaitQueued; queued != (st.Next.Revision != "" && p.decision.Waiting.Reason != decide.WaitPredecessor && !env.waitsForSource() || st.Record.SlotRequestTime != nil) || st.Class.Name != ro.class.Name {
 		env.violate("L1", "waits for %s with next %+v in class %q", p.decision.Waiting.Reason, st.Next, st.Class.Name)
 	}
 	if stageOf(st) != v1alpha1.StageProgressing || env.short() || !env.hasPods(hashNamed(st.Stable.Revision)) {

@@ -171,7 +171,7 @@ func (env *environment) checkReason() {
 	case decide.WaitRejected:
 		ok = env.ledger.serviceDeletions >= 3
 	case decide.WaitMissingData:
-		ok = !env.metricsUp
+		ok = !env.metricsUp || env.waitsForSource()
 	case decide.WaitScaledToZero:
 		ok = t.replicas < env.fewestReplicas()
 	case decide.WaitFirst:
@@ -227,7 +227,7 @@ func (env *environment) short() bool {
 func (env *environment) checkCommands() {
 	st := env.status()
 	blocked := env.rollout.live().Spec.Paused || env.target.live().replicas == 0 || st.Record.StandIn != "" || env.waitsForPolicy(decide.WaitQueued)
-	blocked = blocked || env.leader.decision.NeedsConfig
+	blocked = blocked || env.leader.decision.NeedsConfig || env.waitsForSource() && st.Next.Revision != ""
 	isStopped := env.leader.decision.Waiting.Reason == decide.WaitPredecessor || isProgressing(st) && env.member.MayStop()
 	for _, a := range *env.approvals.live() {
 		if a.Spec.TargetRef.UID != env.rollout.live().UID {

@@ -155,6 +155,8 @@ func (env *environment) disturb() bool {
 		env.disturbWorkload()
 	case often(env.cfg.Fleet):
 		env.disturbFleet()
+	case often(env.cfg.SourceOutages):
+		env.disturbSource()
 	case often(env.cfg.Autoscaler):
 		env.autoscale()
 	case often(freq.kubelet):

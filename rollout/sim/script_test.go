@@ -76,6 +76,7 @@ func (s *script) Run(words []string) error {
 	commands := s.simple()
 	maps.Copy(commands, s.env.fleetCommands())
 	maps.Copy(commands, s.env.removalCommands())
+	maps.Copy(commands, s.env.sourceCommands())
 	if run, ok := commands[name]; ok {
 		run(arg)
 		s.env.CheckState()
