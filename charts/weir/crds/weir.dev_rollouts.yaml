@@ -1613,7 +1613,7 @@ spec:
                   a slot or a predecessor, if any.
                 properties:
                   reason:
-                    description: reason is Frozen, Queued or WaitingForPredecessor.
+                    description: reason is Frozen, Queued, WaitingForPredecessor or, for a MetricSource, WaitingForEvidence.
                     maxLength: 64
                     type: string
                   revert:
