@@ -109,6 +109,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 		return // The ledger has forgotten the Approvals of this Rollout, and no increase for it is confirmed.
 	}
 	env.checkStopped(p, in, d)
+	env.checkFirstPods(p, in, d)
 	st := statusAfter(in, d)
 	for i := range d.Effects {
 		e := &d.Effects[i]

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -88,26 +89,29 @@ func (env *environment) checkSource(p *process, old, now *v1alpha1.RolloutStatus
 		}
 	}
 
-	if !p.policy.isBlind || !p.getsFirstPods(old, now) || !p.stableServes(now) {
-		return
-	}
-	isUrgent := env.wasRequested(v1alpha1.ActionExpedite, now) || env.wasRequested(v1alpha1.ActionPromote, now)
-	if !isUrgent && !now.Release.Revert && !env.isStableVersion(now, old) {
-		env.violate("NoVersionStartsBlind", "release %d may get requests although the source is down", now.Release.Number)
+	begins := now.Release.Number != old.Release.Number && stageOf(now) == v1alpha1.StageProgressing
+	if begins && !now.Record.Lowered && !now.Record.Bypassed && p.stableServes(now) {
+		env.checkBlindStart(p, old, now)
 	}
 }
 
-// getsFirstPods reports whether a status update lets a version serve that has not served in its release.
-func (p *process) getsFirstPods(old, now *v1alpha1.RolloutStatus) bool {
-	if stageOf(now) != v1alpha1.StageProgressing || now.Record.Lowered || now.Record.Bypassed {
-		return false
+// checkFirstPods checks NoVersionStartsBlind for a release that has begun without pods, as at zero replicas.
+func (env *environment) checkFirstPods(p *process, in *decide.Input, d *decide.Decision) {
+	st := statusAfter(in, d)
+	hasNotServed := st.Record.Lowered && st.Release.StepIndex == 0 && st.Release.ExposedSeconds == 0
+	createsPods := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectCreateCanary && e.Size > 0 })
+	stableServes := slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == st.Stable.Revision && min(s.Size, s.Available) > 0 })
+	if hasNotServed && createsPods && stableServes && st.Record.StandIn == "" && stageOf(st) == v1alpha1.StageProgressing {
+		env.checkBlindStart(p, &in.Rollout.Status, st)
 	}
-	if now.Release.Number != old.Release.Number {
-		return true
+}
+
+// checkBlindStart checks a release whose version is about to take its first requests from a stable version that serves.
+func (env *environment) checkBlindStart(p *process, old, now *v1alpha1.RolloutStatus) {
+	isUrgent := env.wasRequested(v1alpha1.ActionExpedite, now) || env.wasRequested(v1alpha1.ActionPromote, now)
+	if p.policy.isBlind && !isUrgent && !now.Release.Revert && !env.isStableVersion(now, old) {
+		env.violate("NoVersionStartsBlind", "release %d may get requests although the source is down", now.Release.Number)
 	}
-	canary := p.kept.sets.find(hashNamed(now.Canary.Revision))
-	hasPods := canary != nil && canary.size > 0
-	return old.Record.Lowered && !hasPods && old.Release.StepIndex == 0 && old.Release.ExposedSeconds == 0
 }
 
 // stableServes reports whether p has seen the stable version serve the users, with no other in its place.
