@@ -18,14 +18,17 @@ func TestOnlyCountsFailAfterHarm(t *testing.T) {
 	for name, tc := range map[string]struct {
 		gates      []v1alpha1.GateStatus
 		provider   v1alpha1.TrafficProvider
+		kind       string
 		isAdvisory bool
 	}{
-		"Held":         {held, v1alpha1.ProviderService, true},
-		"Promoted":     {gate.OverruledHarm(held), v1alpha1.ProviderService, true},
-		"KeepsServing": {held, v1alpha1.ProviderKubernetes, false},
-		"NotHeld":      {nil, v1alpha1.ProviderService, false},
+		"Held":         {held, v1alpha1.ProviderService, v1alpha1.KindDeployment, true},
+		"Promoted":     {gate.OverruledHarm(held), v1alpha1.ProviderService, v1alpha1.KindDeployment, true},
+		"LosesPods":    {held, v1alpha1.ProviderKubernetes, v1alpha1.KindDeployment, true},
+		"KeepsServing": {held, v1alpha1.ProviderKubernetes, v1alpha1.KindStatefulSet, false},
+		"NotHeld":      {nil, v1alpha1.ProviderService, v1alpha1.KindDeployment, false},
 	} {
 		rollout := &v1alpha1.Rollout{}
+		rollout.Spec.WorkloadRef.Kind = tc.kind
 		rollout.Status.Release.Gates, rollout.Status.Traffic.Provider = tc.gates, tc.provider
 		r := Subject(rollout, templates)
 		SetExposure(&r, rollout)

@@ -138,18 +138,18 @@ func TestStatefulFacts(t *testing.T) {
 	readyIs(corev1.ConditionTrue, time.Minute)(d.pods[2])
 	d.pods = append(d.pods, d.pod("db-10", "v2"), d.pod("db-4", "v1"), d.pod("other-8", "v1"))
 	d.pods[5].OwnerReferences = nil
-	facts := d.facts(t)
+	facts, available := d.facts(t), epoch.Add(90*time.Second)
 	want := decide.StatefulSet{
 		Partition: 2, CurrentRevision: "db-v1", Token: 8,
 		Pods: []decide.Pod{
-			{Name: "db-5", UID: "db-5", Revision: "db-v1", Created: epoch, Started: epoch, Ready: true, Available: true, Token: 7},
+			{Name: "db-5", UID: "db-5", Revision: "db-v1", Created: epoch, Started: epoch, AvailableAt: available, Ready: true, Available: true, Token: 7},
 			{Name: "db-6", UID: "db-6", Revision: "db-v1", Created: epoch, Started: epoch, Terminating: true, Deleted: epoch},
-			{Name: "db-7", UID: "db-7", Revision: "db-v2", Created: epoch, Started: epoch, Ready: true},
+			{Name: "db-7", UID: "db-7", Revision: "db-v2", Created: epoch, Started: epoch, AvailableAt: available.Add(time.Minute), Ready: true},
 			{Name: "db-8"},
 		},
 		Condemned: []decide.Pod{
-			{Name: "db-4", UID: "db-4", Revision: "db-v1", Created: epoch, Started: epoch, Ready: true, Available: true},
-			{Name: "db-10", UID: "db-10", Revision: "db-v2", Created: epoch, Started: epoch, Ready: true, Available: true},
+			{Name: "db-4", UID: "db-4", Revision: "db-v1", Created: epoch, Started: epoch, AvailableAt: available, Ready: true, Available: true},
+			{Name: "db-10", UID: "db-10", Revision: "db-v2", Created: epoch, Started: epoch, AvailableAt: available, Ready: true, Available: true},
 		},
 	}
 	if diff := cmp.Diff(want, facts.StatefulSet); diff != "" {
