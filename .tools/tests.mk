@@ -96,7 +96,7 @@ sim-propagation: $(GOTESTSUM)
 sim-fleet: $(GOTESTSUM)
 	$(call simulate,./rollout/sim ./rollout/internal/statefulset/sim,Fleet)
 sim-holds: $(GOTESTSUM)
-	$(call simulate,./rollout/sim,Harm|Skew|Accept|Source)
+	$(call simulate,./rollout/sim,Harm|Skew|Accept|Sight|Source)
 sim-pushes: $(GOTESTSUM)
 	$(call simulate,./rollout/sim ./rollout/internal/statefulset/sim,Restart|Removal|Rename|Versioned)
 sim-chains: $(GOTESTSUM)
@@ -296,8 +296,9 @@ suite-ingress suite-migration mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet suite-gitops-real paused-gitops-real: PARALLEL = 8
 suite-propagation paused-propagation: PARALLEL = 32
-suite-configmaps suite-order: PARALLEL = 12
+suite-configmaps suite-order suite-sight: PARALLEL = 12
 suite-workload: FLAGS += -seed $(SEED)
+suite-sight: FLAGS = -timeout 1h
 suite-apps: PARALLEL = 32
 suite-apps: FLAGS = -timeout 90m $(APPS_FLAGS)
 

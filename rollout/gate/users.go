@@ -37,7 +37,7 @@ func (s *Step) awaitUsers(out *Standing, g *Gate, before *v1alpha1.GateStatus) {
 	g.AskedAt = s.askedAt(before)
 
 	shownAt := s.firstSamples().Add(min(usersShownAfter, s.Terms.Timeout/2))
-	if s.Now.Before(shownAt) {
+	if s.Now.Before(shownAt) || s.Verdict.Samples.AreMissing() {
 		out.wakeAt(shownAt)
 		g.Message = "needs more evidence"
 		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(s.Terms.Require)}

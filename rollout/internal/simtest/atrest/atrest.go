@@ -3,6 +3,7 @@ package atrest
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -14,11 +15,18 @@ import (
 )
 
 // Check returns an error unless the stored status of a release that has come to rest says that it is
-// finished, waits for a stated time or a user's own pause, or needs a person. The view must agree.
+// finished, waits for a stated time, for users or for a user's own pause, or needs a person. The view must agree.
 func Check(s *explain.Subject, now time.Time) error {
 	list, w := s.Conditions, s.Wait
 	ready := conditions.Find(list, v1alpha1.ConditionReady)
 	view, isTimed := s.Standing(now), w.Until != nil && w.Until.After(now)
+
+	// The wait for users ends by itself too: they come, or the service counts as having none after three days.
+	lacksUsers := func(g v1alpha1.GateStatus) bool { return g.Reason == v1alpha1.GateNoUsers }
+	if w.Reason == v1alpha1.WaitAnalysis && slices.ContainsFunc(s.Gates, lacksUsers) {
+		isTimed = true
+	}
+
 	switch {
 	case w.Reason == "" || w.Summary == "":
 		return fmt.Errorf("the state %s has no wait: %s", ready.Reason, ready.Message)
