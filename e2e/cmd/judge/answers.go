@@ -40,11 +40,14 @@ func answerCells(runs int) []cell {
 	add("good, sticky clients, Service", synthetic.Traffic{Plain: true, Sticky: true, Redirects: synthetic.ByClient})
 	add("good, bypass to all endpoints", synthetic.Traffic{Bypass: synthetic.AllEndpoints})
 	add("good, bypass to one endpoint", synthetic.Traffic{Bypass: synthetic.OneEndpoint})
+	add("good, most requests bypass", synthetic.Traffic{Bypass: synthetic.MostRequests})
 	add("good, always redirects", synthetic.Traffic{Redirects: synthetic.ByEndpoint})
 	one("good, endpoint removed", route, synthetic.Removed).shares = []float64{0.002, 0.005, 0.01, 0.02}
 	one("good, endpoint renamed", route, synthetic.Renamed)
 	add("good, rare requests", route).rates = []float64{0.03, 0.1, 0.3}
 	every("30 % not counted, route", route, synthetic.Uncounted, 0.3)
+	every("95 % not counted, route", route, synthetic.Uncounted, 0.95)
+	every("nothing counted, route", route, synthetic.Uncounted, 1)
 	one("endpoint not counted, route", route, synthetic.Uncounted)
 	one("endpoint not counted, Service", plain, synthetic.Uncounted)
 	every("all redirected, route", route, synthetic.Redirected, 1)

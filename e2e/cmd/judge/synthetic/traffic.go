@@ -17,8 +17,8 @@ type Traffic struct {
 	Redirects Redirects
 }
 
-// Bypass says which requests go straight to the stable Service. They are 10 to 60% of all, and their rate
-// wanders on its own.
+// Bypass says which requests go straight to the stable Service. They are 10 to 60% of all, except for
+// MostRequests, and their rate wanders on its own.
 type Bypass int
 
 // Kinds of Bypass.
@@ -28,6 +28,8 @@ const (
 	AllEndpoints
 	// OneEndpoint is an endpoint that gets no routed requests.
 	OneEndpoint
+	// MostRequests is like AllEndpoints, but leaves only 1 to 30% of the requests to the route.
+	MostRequests
 )
 
 // Redirects says which requests both versions redirect.
@@ -116,6 +118,9 @@ func newCallers(s *Scenario, seed uint64) *callers {
 			copy(c.bypass, c.routed)
 		}
 		share := between(0.1, 0.6)
+		if s.Traffic.Bypass == MostRequests {
+			share = 1 - 0.01*math.Pow(30, rng.Float64())
+		}
 		c.routed, c.bypass = c.routed.scaled(1-share), c.bypass.scaled(share)
 	}
 	if !s.Traffic.Sticky {
