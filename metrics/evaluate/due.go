@@ -26,6 +26,9 @@ func (e *evaluation) dueEvents(m measure, weight int32, stable float64) float64 
 	return e.ofAllStablePods(m, stable) * float64(weight) / float64(v1alpha1.FullWeight-weight)
 }
 
+// fractionOf returns a weight as a number from 0 to 1.
+func fractionOf(weight int32) float64 { return float64(weight) / float64(v1alpha1.FullWeight) }
+
 // readPart returns the part of the canary's pods that is read.
 func (e *evaluation) readPart(m measure) float64 {
 	if sel := e.request.Canary(m.Measure); sel.Chosen {

@@ -72,7 +72,7 @@ const awaitsShare = "enough requests to show that the canary counts its share"
 // judgeAllAnswers judges the canary's share of all requests. Only some stable pods are read as a rule, and autoscaling
 // distorts their extrapolated counts. So those only show when to read all. a and ok are the results of countAnswers.
 func (e *evaluation) judgeAllAnswers(a answerCounts, ok bool, stable tally.Counted) (finding, error) {
-	mustShow := e.isLastSplit() && e.splits(e.request.Weight)
+	mustShow := e.isLastSplit() && e.splits(e.request.Weight) && !e.isShortfallAccepted()
 	if e.request.Stable(e.comparison.Measure).Chosen && !e.request.IsAlone() {
 		isShort := func(class answerClass) bool { return e.testOf(a, class).Evidence(faultyPart) > suspicious }
 		if e.request.NeedsAllPods || !mustShow && !slices.ContainsFunc(answerClasses(), isShort) {
@@ -100,6 +100,14 @@ func (e *evaluation) judgeAllAnswers(a answerCounts, ok bool, stable tally.Count
 		f.outcome.wait = longerWait(f.outcome.wait, evidence.Wait{Until: e.stepStart().Add(sliceWait), For: awaitsShare})
 	}
 	return f, err
+}
+
+// isShortfallAccepted reports whether a person has accepted that the canary does not count its share in this metric.
+// No wait could then show that it does.
+func (e *evaluation) isShortfallAccepted() bool {
+	return slices.ContainsFunc(e.request.Accepted, func(f v1alpha1.Finding) bool {
+		return f.Type == v1alpha1.FindingUncounted && f.Metric == e.name
+	})
 }
 
 // rulesOutLoss reports whether the canary has shown that it counts its share, or that stable gets the rest.
@@ -193,13 +201,15 @@ func (e *evaluation) judgeLoss(a answerCounts, class answerClass, t shortfall.Te
 	isProven := (short > proven || isSlight) && e.request.Now.Sub(a.since) >= minStepAge
 	if class == anyAnswer && lost.evidence > probable {
 		o.message += ", and both versions together count fewer than before"
+	} else if class == anyAnswer && a.isRouted {
+		o.message += ": it loses them, or callers bypass the route and should use it"
 	}
 	switch mayHold, needed := a.policy(class, t, lost); {
 	case !mayHold && isProven && (lost.evidence > proven || lost.isUnprovable && lost.evidence >= 0):
 		return noticed("Uncounted", o.message), nil
 	case !mayHold, lost.isDismissed():
 	case isProven && lost.evidence > proven,
-		isProven && a.isEvident(class, t, lost, age),
+		isProven && e.isEvident(a, class, t, lost),
 		short > likely && lost.evidence > needed && e.isLastSplit() && age >= decisionTime:
 		return finding{doubtful, o}, nil
 	case short > suspicious && e.isLastSplit():
@@ -214,14 +224,23 @@ func (e *evaluation) judgeLoss(a answerCounts, class answerClass, t shortfall.Te
 	return finding{}, nil
 }
 
-// isEvident reports whether a proven shortfall holds the release without proof of a loss. age is that of the step.
-func (a answerCounts) isEvident(class answerClass, t shortfall.Test, lost loss, age time.Duration) bool {
+// isEvident reports whether a proven shortfall holds the release without proof of a loss.
+func (e *evaluation) isEvident(a answerCounts, class answerClass, t shortfall.Test, lost loss) bool {
 	if class != anyAnswer { // Only the version can give the requests that a route sends it another status.
 		return a.isRouted || a.endpoint == "" && t.Part() < vanished && !lost.hasBaseline
 	}
 	// A step that shows nothing at all cannot pass, so later ones cannot settle the question.
-	isSilent := a.endpoint == "" && t.Part() < 2*lostPart && t.Due() >= judge.MinTotal && age >= silentTime
-	return isSilent && (a.isRouted || lost.evidence > probable) // Behind a Service, clients may stay on old connections.
+	isSilent := a.endpoint == "" && t.Part() < 2*lostPart && t.Due() >= judge.MinTotal && e.request.Now.Sub(e.stepStart()) >= silentTime
+	switch {
+	case !isSilent:
+		return false
+	case !a.isRouted: // Behind a Service, clients may stay on old connections.
+		return lost.evidence > probable
+	}
+
+	// Callers that bypass the route explain neither a falling sum, nor that the canary gets no requests at all.
+	work := evidence.Work{Canary: t.Canary, Total: t.Canary + a.stableScale*t.Stable}
+	return lost.evidence+t.Below(work.LeastDue(fractionOf(e.request.Weight))/a.canaryScale) > likely
 }
 
 // policy reports whether a shortfall may hold the release, and the evidence of a loss that it needs when the step
@@ -232,6 +251,9 @@ func (a answerCounts) policy(class answerClass, t shortfall.Test, lost loss) (ma
 		return false, 0
 	case t.Part() < vanished && (isTotal && class != anyAnswer || !isTotal && !lost.hasBaseline):
 		return true, disproven
+	case a.isRouted && isTotal && t.Part() < vanished && lost.hasBaseline:
+		// Most callers may bypass the route, and so large a loss would show.
+		return true, probable
 	case a.isRouted:
 		return true, -0.2 // Without evidence either way, a person decides.
 	case isTotal:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/metrics/internal/shortfall"
 	"github.com/weir-dev/weir/metrics/judge"
 	"github.com/weir-dev/weir/metrics/tally"
 )
@@ -28,9 +29,9 @@ func checkShare(e *evaluation) (finding, error) {
 	case stable.Drops && canary.Users(e.stepStart()) >= 1: // Counters that drop overstate the events.
 		return finding{}, nil
 	default:
-		f := e.routedShare(m, canary, stable)
+		f, err := e.routedShare(m, canary, stable)
 		f.outcome.work = e.routedWork(m, canary, stable, hasPassed)
-		return f, nil
+		return f, err
 	}
 }
 
@@ -51,7 +52,7 @@ func (e *evaluation) unroutedShare(m measure, canary, stable tally.Counted, hasP
 }
 
 // routedShare finds that the canary counts far fewer events than its weight implies.
-func (e *evaluation) routedShare(m measure, canary, stable tally.Counted) finding {
+func (e *evaluation) routedShare(m measure, canary, stable tally.Counted) (finding, error) {
 	since, weight := e.recentStart(canary, stable), e.request.Weight
 	users := canary.Users(since)
 	_, counted := canary.Of(0).Since(since)
@@ -60,17 +61,62 @@ func (e *evaluation) routedShare(m measure, canary, stable tally.Counted) findin
 		weight = e.request.SessionWeight
 	}
 	if !e.splits(weight) {
-		return finding{}
+		return finding{}, nil
 	}
-	switch due := e.readPart(m) * e.dueEvents(m, weight, stable.Users(since)); {
-	case due < judge.MinTotal, e.isStepNew():
-	case users < due/10 && counted < due/2:
-		return foundIdle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers reach the canary, and that it exports %s",
-			count(users), count(due), m.Total[0].Name()))
-	case e.countsOwnRequests(m, stable) && !m.IsHistogram() && counted < fewestOf(due*e.scrapedPart(m, canary, stable, since), maxShortfall):
-		return noticed("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s", count(counted), count(due)))
+	due := e.readPart(m) * e.dueEvents(m, weight, stable.Users(since))
+	if due < judge.MinTotal || e.isStepNew() {
+		return finding{}, nil
 	}
-	return finding{}
+
+	if users < due/10 && counted < due/2 {
+		isCutOff, err := e.mayBeCutOff(m, canary, stable, weight)
+		if err != nil {
+			return finding{}, err
+		}
+		if isCutOff {
+			return foundIdle(fmt.Sprintf("%s events where its share of the traffic should give %s: check that callers use the route instead of the Service, that they reach the canary, and that it exports %s",
+				count(users), count(due), m.Total[0].Name())), nil
+		}
+	}
+
+	if e.countsOwnRequests(m, stable) && !m.IsHistogram() && counted < fewestOf(due*e.scrapedPart(m, canary, stable, since), maxShortfall) {
+		return noticed("Uncounted", fmt.Sprintf("the canary has counted %s requests where its share of the traffic should give %s, which is normal if callers bypass the route",
+			count(counted), count(due))), nil
+	}
+	return finding{}, nil
+}
+
+// mayBeCutOff reports whether there is reason to doubt that a canary with a tiny part of its due gets all that the
+// route sends it. The tiny part alone is none, because most callers may bypass the route.
+func (e *evaluation) mayBeCutOff(m measure, canary, stable tally.Counted, weight int32) (bool, error) {
+	if canary.Users(e.stepStart()) < 1 && e.request.Now.Sub(e.stepStart()) < evidence.FirstRequestTime {
+		return true, nil
+	}
+
+	since := e.recentStart(canary, stable)
+	_, counted := canary.Of(0).Since(since)
+	others := e.ofAllStablePods(m, stable.Users(since))
+	work := evidence.Work{Canary: counted, Total: counted + e.readPart(m)*others}
+	if canary.Users(since) < 1 { // Probes explain all that it has counted.
+		work.Canary = 0
+	}
+	if work.IsStarved(fractionOf(weight)) {
+		return true, nil
+	}
+	if m.By != nil { // Proxies also count the requests that the pods lose.
+		return false, nil
+	}
+
+	// Lost requests are missing from the sum of both versions, and those beside the route are not.
+	past, err := e.evidence.Past()
+	if err != nil {
+		return false, err
+	}
+	_, stableEvents := stable.Of(0).Since(since)
+	now := shortfall.Period{Canary: counted / e.readPart(m), Stable: e.ofAllStablePods(m, stableEvents), Exposure: stable.Span(since).Seconds()}
+	rate := past.Rate * float64(len(e.request.Past(m.Measure).Names)) / float64(max(1, len(past.Pods)))
+	before := shortfall.Period{Stable: rate * baselineTime.Seconds(), Exposure: baselineTime.Seconds()}
+	return shortfall.Lost(lostPart, now, before, e.dueEvents(m, weight, stable.Users(since)), shortfall.UnknownDrift) > proven, nil
 }
 
 // countsOwnRequests reports whether the step has begun, and all canary pods count the requests that they serve.

@@ -66,6 +66,17 @@ func (t Test) IsBelow(part float64) bool {
 	return t.Canary < part*t.Due()-4*math.Sqrt(t.Due()*(1+t.Ratio)*t.dispersion())
 }
 
+// Below returns the evidence that the canary is due what it has counted, and not least. It is zero unless that is less.
+func (t Test) Below(least float64) float64 {
+	switch {
+	case t.Canary >= least:
+		return 0
+	case t.Canary <= 0:
+		return least
+	}
+	return least - t.Canary + t.Canary*math.Log(t.Canary/least)
+}
+
 // Lost returns the evidence that the requests are lost of which the canary counts only the given part. before is an
 // earlier period, and drift the relative standard deviation of the rate between such periods.
 func Lost(part float64, now, before Period, due, drift float64) float64 {
@@ -86,8 +97,8 @@ func Lost(part float64, now, before Period, due, drift float64) float64 {
 	return (fall - drop/2) * drop / variance
 }
 
-// unknownDrift is assumed if there are too few periods to estimate it.
-const unknownDrift = 0.1
+// UnknownDrift is assumed if there are too few periods to estimate it.
+const UnknownDrift = 0.1
 
 // Drift estimates the relative standard deviation of the change in rate from one period to the next but one,
 // beyond the chance of single requests.
@@ -101,7 +112,7 @@ func Drift(periods []Period) float64 {
 		}
 	}
 	if len(changes) < minChanges {
-		return unknownDrift
+		return UnknownDrift
 	}
 	// So few periods can overstate the deviation, which must not hide a loss among few requests.
 	const margin = 1.5
