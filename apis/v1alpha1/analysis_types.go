@@ -240,7 +240,7 @@ type Tolerance struct {
 	Relative string `json:"relative,omitempty"`
 	// absolute is tolerated in addition to relative. For a Ratio it is a share of all events
 	// and defaults to "0.02%". For a Latency it is the extra time that each event may take,
-	// such as "5ms", and defaults to "10us".
+	// such as "5ms", and defaults to "1ms".
 	// +optional
 	// +kubebuilder:validation:MaxLength=16
 	// +kubebuilder:validation:XValidation:rule="self.matches('^((100|[0-9]{1,2}([.][0-9]{1,4})?)%|[0-9]{1,4}([.][0-9]{1,3})?(us|ms|s))$')",message="write a percentage up to 100% with at most four decimals, such as '0.02%', or for a Latency a time in us, ms or s with at most four digits and three decimals, such as '5ms'"

@@ -64,7 +64,7 @@ func (e *evaluation) proxies(k key, bounds []float64) *feed.Evidence {
 		if !ok {
 			return nil, nil
 		}
-		own.Bounds, own.Least, own.Longer = bounds, e.comparison.Least, e.comparison.Longer
+		own.Bounds, own.Least, own.Longer, own.FineUpTo = bounds, e.comparison.Least, e.comparison.Longer, e.comparison.FineUpTo
 		return e.evidence.For(e.request, own.Measure), nil
 	})
 	return proxies

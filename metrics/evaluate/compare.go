@@ -27,6 +27,8 @@ type comparison struct {
 	limit    string
 	// buckets describes the stable version's histogram, for a Latency.
 	buckets feed.Buckets
+	// hasDefaultLeast is true if neither the template nor a JVM has set Least.
+	hasDefaultLeast bool
 	// coldToo is true if pods that are still warming up can fail the canary by being much worse.
 	coldToo bool
 	// minServed is the number of events that a canary pod must have had before it counts.

@@ -38,7 +38,7 @@ func (e *evaluation) allowForJVM() outcome {
 	}
 	c, served := e.comparison, o.served
 	halvings := math.Floor(min(served.events, jvmWarmRequests) / jvmHalfLife)
-	c.minServed = halvings * jvmHalfLife
+	c.minServed, c.hasDefaultLeast = halvings*jvmHalfLife, false
 	c.Least = max(c.Least, parse.InUnitOf(c.Total[0].Name(), jvmSlowdown)/math.Exp2(halvings))
 	if served.events < jvmWarmRequests {
 		c.Longer = jvmLonger / math.Exp2(halvings)

@@ -40,7 +40,7 @@ func (e *evaluation) withThresholds() (*evaluation, error) {
 	return feed.Derive(e.evidence, thresholdsKey, func() (_ *evaluation, err error) {
 		c := e.comparison
 		c.buckets, err = e.evidence.Buckets()
-		c.Bounds = c.buckets.Bounds
+		c.Bounds, c.FineUpTo = c.buckets.Bounds, c.buckets.FineUpTo
 		return e.with(e.request, c), err
 	})
 }
@@ -61,15 +61,31 @@ func checkBuckets(e *evaluation) (finding, error) {
 	return finding{blind, o}, nil
 }
 
-// slowdownShares returns, for each threshold, the share of events that a slowdown of c.Least would push past it.
+// slowdownShares returns the slowdownShare of each threshold.
 func (c comparison) slowdownShares() []float64 {
 	more := make([]float64, len(c.Bounds))
-	for i, bound := range c.Bounds {
-		if c.CanaryThreshold(bound) == bound {
-			more[i] = judge.Later(c.buckets.Counts, bound, c.Least)
-		}
+	for threshold := range c.Bounds {
+		more[threshold] = c.slowdownShare(threshold)
 	}
 	return more
+}
+
+// slowdownShare returns the share of events that a slowdown of c.Least would push past the canary's threshold.
+// It is zero unless c is a Latency.
+func (c comparison) slowdownShare(threshold int) float64 {
+	if len(c.Bounds) == 0 {
+		return 0
+	}
+	bound := c.Bounds[threshold]
+	if c.CanaryThreshold(bound) > bound {
+		return 0
+	}
+
+	share := judge.Later(c.buckets.Counts, bound, c.Least)
+	if c.hasDefaultLeast { // Nobody has agreed that a guess about a wide bucket may hide a few very slow events.
+		return min(share, judge.LaterByTail(c.buckets.Counts, bound, c.Least))
+	}
+	return share
 }
 
 // missingHistogram returns the outcome if the stable version has no latency data.

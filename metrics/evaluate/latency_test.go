@@ -123,9 +123,9 @@ func TestLeastDifference(t *testing.T) {
 	}{
 		"Microseconds": {reason: "the canary is 8 µs slower", factor: math.Exp2(1.0 / 8), more: 8e-6, want: pass},
 		"Coarse":       {reason: "the canary is microseconds slower, in coarse buckets", factor: 2.5, more: 8e-6, want: pass},
-		"Millisecond":  {reason: "the canary is a millisecond slower", factor: math.Exp2(1.0 / 8), more: 1e-3, want: fail},
-		"CoarseToo":    {reason: "the canary is a millisecond slower, in coarse buckets", factor: 2.5, more: 1e-3, want: fail},
-		"Allowed":      {reason: "a difference within the tolerance is allowed", factor: math.Exp2(1.0 / 8), more: 1e-3, tolerance: &v1alpha1.Tolerance{Absolute: "2ms"}, want: pass},
+		"Millisecond":  {reason: "the canary is over a millisecond slower", factor: math.Exp2(1.0 / 8), more: 1.2e-3, want: fail},
+		"CoarseToo":    {reason: "the canary is two milliseconds slower, in coarse buckets", factor: 2.5, more: 2e-3, want: fail},
+		"Allowed":      {reason: "a difference within the tolerance is allowed", factor: math.Exp2(1.0 / 8), more: 1.5e-3, tolerance: &v1alpha1.Tolerance{Absolute: "2ms"}, want: pass},
 		"Strict":       {reason: "with a tolerance of zero, even microseconds count", factor: math.Exp2(1.0 / 8), more: 20e-6, tolerance: &v1alpha1.Tolerance{Absolute: "0us"}, want: fail},
 	} {
 		t.Run(name, func(t *testing.T) {

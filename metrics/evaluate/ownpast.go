@@ -76,7 +76,9 @@ func (i *experiment) isAsBefore(peers *experiment, stable tally.Counted, since t
 		if before := peers.Before(q); before.Bad > 0 && total > 0 {
 			trend = min(1, (bad+2*math.Sqrt(bad)+1)/total*before.Total/before.Bad) // With two standard errors.
 		}
-		if past.Total == 0 || now.Bad > now.Total*ownPastSlack*i.baseline.Tolerated.Of(trend*past.Bad/past.Total) {
+		tolerated := i.baseline.Tolerated
+		tolerated.Absolute = i.baseline.Margin(q).Absolute // It allows for a slowdown that is too small to count.
+		if past.Total == 0 || now.Bad > now.Total*ownPastSlack*tolerated.Of(trend*past.Bad/past.Total) {
 			return false
 		}
 	}

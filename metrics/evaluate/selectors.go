@@ -88,7 +88,7 @@ func (e *evaluation) parseLatency(m v1alpha1.LatencyMetric) (c comparison, err e
 	if err != nil {
 		return c, err
 	}
-	c.Least = parse.InUnitOf(c.Total[0].Name(), least)
+	c.Least, c.hasDefaultLeast = parse.InUnitOf(c.Total[0].Name(), least), !parse.HasSlowdown(m.Tolerance)
 	c.tolerated, err = parse.Tolerance(judge.Durations, e.request.Sensitivity, m.Tolerance)
 	return c, err
 }

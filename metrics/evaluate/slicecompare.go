@@ -204,12 +204,12 @@ func (s *sliceComparison) pastOf(f sliceFinding) (past judge.Past) {
 }
 
 // margin returns the tolerance of a slice, which is never below that of the total.
-func (s *sliceComparison) margin() judge.Margin {
+func (s *sliceComparison) margin(threshold int) judge.Margin {
 	times := float64(sliceErrors)
 	if s.Kind() == judge.Durations {
 		times = sliceSlow
 	}
-	return judge.Margin{Relative: max(times, s.tolerated.Relative), Absolute: max(sliceMargin, s.tolerated.Absolute, s.maxRatio)}
+	return judge.Margin{Relative: max(times, s.tolerated.Relative), Absolute: max(sliceMargin, s.tolerated.Absolute, s.maxRatio) + s.slowdownShare(threshold)}
 }
 
 // sliceRun holds the counts of consecutive windows.
@@ -263,7 +263,7 @@ func (s *sliceComparison) merged(pods [][]judge.Counts, stable []judge.Counts) i
 // test completes f. A failure on several pods is final.
 func (s *sliceComparison) test(f sliceFinding, alpha float64) sliceFinding {
 	// At the usual share both margins are equal, and the absolute one needs half the events for a proof.
-	tolerated := s.margin()
+	tolerated := s.margin(f.threshold)
 	absolute := judge.Margin{Relative: 1, Absolute: tolerated.Absolute + (tolerated.Relative-1)*s.usualShare(f.key, f.threshold)}
 	c := judge.Comparison{Control: judge.Control{Tolerated: absolute, Window: s.step}, Alpha: alpha, Kind: s.Kind()}
 	detector := judge.NewDetector(c, sliceSpread, func() judge.Past { return s.pastOf(f) })

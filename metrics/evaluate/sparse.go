@@ -65,7 +65,7 @@ func checkFewRequests(e *evaluation) (finding, error) {
 	}
 	for _, threshold := range commonThresholds(c.Thresholds(), canary, stable) {
 		seen := sides{canary: countsSince(events[threshold], e.request.Start), stable: usualAt(threshold)}
-		if c.looksWorse(seen) {
+		if c.looksWorse(threshold, seen) {
 			return finding{suspect, outcome{message: c.seenText(threshold, seen) + ": it looks worse, so a verdict needs more requests", figures: c.figures(threshold, seen)}}, nil
 		}
 	}
@@ -73,10 +73,10 @@ func checkFewRequests(e *evaluation) (finding, error) {
 }
 
 // looksWorse reports whether the canary has far more bad events than the stable version, and chance seldom does that.
-func (c comparison) looksWorse(seen sides) bool {
+func (c comparison) looksWorse(threshold int, seen sides) bool {
 	margin, chance := judge.Margin{Relative: 2, Absolute: 0.02}, seldom
 	if c.IsHistogram() { // Pods differ more in speed.
-		margin, chance = judge.Margin{Relative: sliceSlow, Absolute: sliceMargin}, seldom/4
+		margin, chance = judge.Margin{Relative: sliceSlow, Absolute: sliceMargin + c.slowdownShare(threshold)}, seldom/4
 	}
 	own, others := seen.canary, seen.stable
 	if share := others.Bad / others.Total; others.Total == 0 || own.Bad <= own.Total*max(margin.Of(share), c.tolerated.Of(share)) {

@@ -15,6 +15,10 @@ func Unit(name string) time.Duration {
 	switch {
 	case strings.HasSuffix(name, "_milliseconds"), strings.HasSuffix(name, "_ms"), strings.HasSuffix(name, "_rq_time"):
 		return time.Millisecond
+	case strings.HasSuffix(name, "_microseconds"), strings.HasSuffix(name, "_us"):
+		return time.Microsecond
+	case strings.HasSuffix(name, "_nanoseconds"), strings.HasSuffix(name, "_ns"):
+		return time.Nanosecond
 	case strings.Contains(name, "_seconds"), underscored(name) == unitlessDuration:
 		return time.Second
 	}

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"math"
 	"slices"
+
+	"gonum.org/v1/gonum/stat/distuv"
 )
 
 // Later returns the share of events that would cross bound if every duration increased by longer. It
@@ -22,6 +24,33 @@ func Later(buckets map[float64]float64, bound, longer float64) float64 {
 		lower = upper
 	}
 	return Counts{Bad: moved, Total: all}.share()
+}
+
+// LaterByTail is like Later, but infers the share just below bound from the share above it. If hardly any event is
+// above, few are close, however full the bucket is. It assumes a lognormal distribution that fits into that bucket.
+func LaterByTail(buckets map[float64]float64, bound, longer float64) float64 {
+	const (
+		// A bucket spans this many standard deviations, and its bounds differ by at most widestBucket times.
+		deviations, widestBucket = 4, 2.5
+		// leastTail stands for a share that is too small to have been seen.
+		leastTail = 0.0002
+	)
+	above, lower := Counts{}, bound/widestBucket
+	for _, upper := range slices.Sorted(maps.Keys(buckets)) {
+		above.Total += buckets[upper]
+		if upper > bound {
+			above.Bad += buckets[upper]
+		} else if upper < bound {
+			lower = max(lower, upper)
+		}
+	}
+	if longer >= bound || bound <= 0 {
+		return 1
+	}
+
+	tail := max(leastTail, above.share())
+	shift := deviations * math.Log(bound/(bound-longer)) / math.Log(bound/lower)
+	return distuv.UnitNormal.CDF(distuv.UnitNormal.Quantile(tail)+shift) - tail
 }
 
 // Bounds chooses latency thresholds from a histogram, given as counts by upper bound. It picks the

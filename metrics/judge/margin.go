@@ -52,10 +52,12 @@ func Spread(kind Kind) float64 {
 	return 0.3
 }
 
+// further is the factor by which the margin of a pass must exceed the tolerance.
+const further = 1.2
+
 // beyond returns m, increased if necessary to be clearly above the tolerance at the given share. This
 // ensures that any tolerated canary can pass.
 func (m Margin) beyond(tolerated Margin, share float64) Margin {
-	const further = 1.2
 	missing := further*tolerated.Of(share) - m.Of(share)
 	switch {
 	case missing <= 0:

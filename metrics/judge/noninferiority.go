@@ -117,7 +117,10 @@ func (p *nonInferiorityTest) marginFor(threshold, pods int) Margin {
 	// One pod less, so that a second pod never makes a pass harder than it was for the first.
 	tolerated := p.control.MarginOf(threshold, pods-1)
 	tolerated.Relative = min(tolerated.Relative, max(p.control.Tolerated.Relative, maxPassingRatio))
-	return p.margin.beyond(tolerated, p.control.usual(threshold).Share)
+	// As a multiple of a tiny share, an absolute tolerance would need many bad events of the stable version for a pass.
+	margin, usual := p.margin, p.control.usual(threshold)
+	margin.Absolute = max(margin.Absolute, further*usual.More)
+	return margin.beyond(tolerated, usual.Share)
 }
 
 // dropNegativeEvidence discards the evidence against a pass, after an outlier pod is found to have caused it.

@@ -34,6 +34,8 @@ type Measure struct {
 	Least float64
 	// Longer adds that multiple of a threshold to Least.
 	Longer float64
+	// FineUpTo is the highest bound of a bucket that is narrow enough to show a slowdown of Least.
+	FineUpTo float64
 	// PerTime is true if bad events are counted per second of pod run time.
 	PerTime bool
 	// By describes the mesh or gateway counters. It is nil if the pods export the counters.
@@ -44,7 +46,7 @@ type Measure struct {
 
 // Key returns a cache key for the measure.
 func (m Measure) Key() string {
-	return fmt.Sprint(m.Bad, m.Total, m.Refused, m.OmitsRefused, m.Probes, m.Nested, m.Bounds, m.Least, m.Longer, m.PerTime, m.Slicing)
+	return fmt.Sprint(m.Bad, m.Total, m.Refused, m.OmitsRefused, m.Probes, m.Nested, m.Bounds, m.Least, m.Longer, m.FineUpTo, m.PerTime, m.Slicing)
 }
 
 // IsHistogram reports whether the measure reads histograms.
@@ -220,11 +222,11 @@ func (m Measure) count(c *counters, sel VersionSelector, histograms []metrics.Hi
 }
 
 // CanaryThreshold returns the threshold that applies to the canary, which is bound plus Least. Least is ignored
-// if it is below a quarter of bound, because it is then smaller than a bucket.
+// if it is below a quarter of bound, because it is then smaller than any but a fine bucket.
 func (m Measure) CanaryThreshold(bound float64) float64 {
 	const part = 0.25
 	least := m.Least + m.Longer*bound
-	if least < part*bound {
+	if least < part*bound && bound > m.FineUpTo {
 		return bound
 	}
 	return bound + least

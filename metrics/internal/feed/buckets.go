@@ -24,8 +24,10 @@ var boundsFrom = []time.Duration{-BoundsRange, 0, 5 * time.Minute, 15 * time.Min
 type Buckets struct {
 	// Bounds holds the latency thresholds. It is empty until they can be chosen.
 	Bounds []float64
-	// Counts holds the events by upper bound. It is nil while more samples may arrive.
+	// Counts holds the events by upper bound.
 	Counts map[float64]float64
+	// FineUpTo is the value for the field of [tally.Measure].
+	FineUpTo float64
 	// Coarse explains that the histogram would hide a slowdown, if it would.
 	Coarse string
 }
@@ -50,15 +52,27 @@ func (e *Evidence) Buckets() (Buckets, error) {
 				return Buckets{}, err
 			}
 			merged := common(counts)
-			found := Buckets{Bounds: judge.Bounds(merged), Coarse: diagnose.ExplainCoarse(e.measure, counts)}
+			found := Buckets{
+				Bounds: judge.Bounds(merged), Counts: merged, FineUpTo: fineUpTo(counts, e.measure.Least), Coarse: diagnose.ExplainCoarse(e.measure, counts),
+			}
 			if b.Coarse = found.Coarse; after < 0 || r.Now.Sub(to) > tally.Settled {
-				b.Bounds, b.Counts = found.Bounds, merged // No more samples will arrive for this range.
+				*b = found // No more samples will arrive for this range.
 			} else if len(found.Bounds) > 0 {
 				return found, nil
 			}
 		}
 		return *b, nil
 	})
+}
+
+// fineUpTo returns the highest bound of a bucket that is at most twice as wide as least, or zero.
+func fineUpTo(counts map[metrics.Bucket]float64, least float64) (bound float64) {
+	for b := range counts {
+		if b.Upper-b.Lower <= 2*least {
+			bound = max(bound, b.Upper)
+		}
+	}
+	return bound
 }
 
 // CountHistograms returns the number of a version's histograms that have recent samples.

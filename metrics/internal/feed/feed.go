@@ -128,7 +128,7 @@ func stateOf[T any](entry *cacheEntry) *T {
 // keyOf returns the query of a cacheKey.
 func keyOf(m tally.Measure, sel tally.VersionSelector) string {
 	if sel.Version == tally.Stable {
-		m.Least, m.Longer = 0, 0 // They move only the canary's thresholds.
+		m.Least, m.Longer, m.FineUpTo = 0, 0, 0 // They move only the canary's thresholds.
 	}
 	return fmt.Sprint(sel.Version) + m.Key() + sel.Key()
 }

@@ -49,6 +49,10 @@ func Duration(histogram string, bound float64) string {
 	case time.Second:
 	case time.Millisecond:
 		units = units[1:]
+	case time.Microsecond:
+		units = units[2:]
+	case time.Nanosecond:
+		units = units[3:]
 	default:
 		return Significant(bound, 3)
 	}

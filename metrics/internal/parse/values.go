@@ -2,6 +2,7 @@
 package parse
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -49,12 +50,15 @@ func Tolerance(kind judge.Kind, sensitivity v1alpha1.Sensitivity, given *v1alpha
 	return m, nil
 }
 
-// defaultSlowdown is the default slowdown that is too small to notice, even in very fast calls.
-const defaultSlowdown = 10 * time.Microsecond
+// defaultSlowdown is too small for users to notice. Fast pods of one version differ that much between nodes.
+const defaultSlowdown = time.Millisecond
+
+// HasSlowdown reports whether a tolerance replaces the default of [Slowdown]. given may be nil.
+func HasSlowdown(given *v1alpha1.Tolerance) bool { return given != nil && given.Absolute != "" }
 
 // Slowdown returns the slowdown that is tolerated even if it affects every event.
 func Slowdown(given *v1alpha1.Tolerance) (time.Duration, error) {
-	if given == nil || given.Absolute == "" {
+	if !HasSlowdown(given) {
 		return defaultSlowdown, nil
 	}
 	d, err := time.ParseDuration(given.Absolute)
@@ -64,10 +68,7 @@ func Slowdown(given *v1alpha1.Tolerance) (time.Duration, error) {
 	return d, nil
 }
 
-// InUnitOf converts d to the unit of the named histogram, which is seconds unless the name indicates milliseconds.
+// InUnitOf converts d to the unit of the named histogram, which is seconds unless the name indicates another.
 func InUnitOf(histogram string, d time.Duration) float64 {
-	if exporters.Unit(histogram) == time.Millisecond {
-		return d.Seconds() * 1000
-	}
-	return d.Seconds()
+	return float64(d) / float64(cmp.Or(exporters.Unit(histogram), time.Second))
 }
