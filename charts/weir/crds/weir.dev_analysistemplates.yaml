@@ -213,7 +213,7 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "1ms".
                               maxLength: 16
                               type: string
                               x-kubernetes-validations:
@@ -308,7 +308,7 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "1ms".
                               maxLength: 16
                               type: string
                               x-kubernetes-validations:
@@ -398,7 +398,7 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "1ms".
                               maxLength: 16
                               type: string
                               x-kubernetes-validations:
@@ -509,7 +509,7 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "1ms".
                               maxLength: 16
                               type: string
                               x-kubernetes-validations:
@@ -620,7 +620,7 @@ spec:
                           properties:
                             absolute:
                               description: |-
-                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "10us".
+                                absolute is tolerated in addition to relative. For a Ratio it is a share of all events and defaults to "0.02%". For a Latency it is the extra time that each event may take, such as "5ms", and defaults to "1ms".
                               maxLength: 16
                               type: string
                               x-kubernetes-validations:
