@@ -8,6 +8,7 @@ type FindingType string
 // Values of FindingType.
 const (
 	FindingUncounted     FindingType = "Uncounted"     // The canary counts less than its share of the requests.
+	FindingRenamed       FindingType = "Renamed"       // It counts them under the name in the subject, which the template does not select.
 	FindingRedirected    FindingType = "Redirected"    // It redirects requests that stable answers.
 	FindingNotRedirected FindingType = "NotRedirected" // It answers requests that stable redirects.
 	FindingRefused       FindingType = "Refused"       // It refuses requests that stable answers.
@@ -21,7 +22,7 @@ const (
 
 // Finding identifies a difference between the versions that only a person can judge.
 type Finding struct {
-	// type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring,
+	// type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring,
 	// it can also be Crashes or Withdrawn.
 	// +required
 	Type FindingType `json:"type"`

@@ -127,7 +127,7 @@ func TestCompare(t *testing.T) {
 		"SlowAndBad":        {reason: "a fault is detected even with scrapes a minute apart", fixture: fixture{scrape: 60, pods: withPods(stable, bad)}, at: 250, value: fail, wantReason: ReasonWorseThanStable},
 		"Stale":             {reason: "the source has stopped scraping", fixture: fixture{pods: withPods(stable, good), outages: [][2]float64{{300, 1e9}}}, at: 600, value: noData, wantReason: string(metrics.StaleData)},
 		"StaleFail":         {reason: "a proven failure stands after scraping stops", fixture: fixture{pods: withPods(stable, bad), outages: [][2]float64{{300, 1e9}}}, at: 600, value: fail, wantReason: ReasonWorseThanStable},
-		"NeverScraped":      {reason: "the canary is not scraped", fixture: fixture{pods: withPods(stable, pod{name: "canary-1", unscraped: true})}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "are they scraped?"},
+		"NeverScraped":      {reason: "the canary is not scraped", fixture: fixture{pods: withPods(stable, pod{name: "canary-1", unscraped: true})}, at: 600, value: noData, wantReason: string(metrics.NoSeries), message: "no target for 1 of 1 pods of the canary"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -137,7 +137,7 @@ func (b *basis) shownSlice(shown figures) (*sliceComparison, sliceFinding) {
 // drawSlice draws the merged windows that the test of a slice has judged.
 func (b *basis) drawSlice(s *sliceComparison, f sliceFinding, named string, into *Curve) {
 	threshold := s.thresholdNamed(named, f.threshold)
-	into.What, into.Limit = f.name()+": "+s.caption(threshold, named), Limit{Tolerated: s.margin(f.threshold)}
+	into.What, into.Limit = f.name()+": "+s.caption(threshold, named), Limit{Tolerated: s.margin(threshold)}
 	b.allocateWindows(into, s.step)
 	for k, w := range s.merged(s.canaryWindows(f.key, threshold), s.stableWindows(f.key, threshold)) {
 		into.add(s.from+k, s.step, Window{Canary: w.canary, Stable: w.stable})

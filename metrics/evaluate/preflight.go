@@ -9,6 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/diagnose"
+	"github.com/weir-dev/weir/metrics/internal/feed"
 	"github.com/weir-dev/weir/metrics/promql"
 )
 
@@ -66,6 +67,33 @@ func PreflightPods(ctx context.Context, source metrics.Source, template metrics.
 // the result, and reports whether that is a usable value.
 func TryCondition(ctx context.Context, source metrics.Source, template metrics.Template, m v1alpha1.ConditionMetric, workload metrics.Owners, now time.Time) (result string, ok bool, err error) {
 	return diagnose.TryCondition(ctx, source, template, m, workload, now)
+}
+
+// ExplainUnscraped explains why a source has no samples of the canary's pods in a release, or returns "".
+func ExplainUnscraped(ctx context.Context, source metrics.Source, template metrics.Template, release metrics.Request) (string, error) {
+	release.Now = metrics.CompleteUntil(source, release.Now)
+	return diagnose.NewLookup(metrics.ForTemplate(source, template), &release, release.CanaryPods).ExplainUnscraped(ctx)
+}
+
+// ExplainRename explains that the canary of a release has renamed the series of a Ratio or Latency, or returns "".
+func ExplainRename(ctx context.Context, source metrics.Source, template metrics.Template, metric v1alpha1.Metric, release metrics.Request) (string, error) {
+	isOfPods := (metric.Ratio != nil || metric.Latency != nil) && !metrics.UsesRequestSignal(metric)
+	if !isOfPods || len(release.CanaryPods) == 0 || len(release.StablePods) == 0 {
+		return "", nil
+	}
+	source, release.Now = metrics.ForTemplate(source, template), metrics.CompleteUntil(source, release.Now)
+	e := evaluation{request: feed.Request{Request: release}}
+	c, err := e.parseEvents(metric)
+	if err != nil {
+		return "", err
+	}
+
+	canary, stable := diagnose.NewLookup(source, &release, release.CanaryPods), diagnose.NewLookup(source, &release, release.StablePods)
+	successor, err := diagnose.FindSuccessor(ctx, canary, stable, c.Measure)
+	if successor == "" {
+		return "", err
+	}
+	return diagnose.RenameText(c.Total[0].Name(), successor), nil
 }
 
 // Finding describes a metric whose data can mislead.

@@ -22,6 +22,9 @@ func checkShare(e *evaluation) (finding, error) {
 	if !ok || len(stable.Windows) == 0 || m.PerTime {
 		return finding{}, err
 	}
+	if renamed, ok := e.findRename(m, canary, stable); ok {
+		return renamed, nil
+	}
 	total, _ := e.total() // checkTotal reports the error.
 	switch hasPassed := total.step == v1alpha1.VerdictPass; {
 	case !e.routed():

@@ -37,10 +37,8 @@ func FindRenamed(ctx context.Context, canary, stable Lookup, bad promql.Selector
 		}
 		return why, true, nil
 	}
-	isSimilar := func(name string) bool {
-		return strings.HasSuffix(name, "_"+bad.Name()) || strings.HasSuffix(bad.Name(), "_"+name) || mostSimilar(bad.Name(), []string{name}, false) != ""
-	}
-	names, err := canary.names(ctx, func(name string) bool { return isSimilar(name) || name == "up" || name == metrics.TargetInfo })
+	isLikeBad := func(name string) bool { return isSimilar(bad.Name(), name) }
+	names, err := canary.names(ctx, func(name string) bool { return isLikeBad(name) || name == "up" || name == metrics.TargetInfo })
 	if err != nil {
 		return "", false, err
 	}
@@ -49,7 +47,7 @@ func FindRenamed(ctx context.Context, canary, stable Lookup, bad promql.Selector
 		return "", false, err
 	}
 	added := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(oldNames, name) })
-	i := slices.IndexFunc(added, isSimilar)
+	i := slices.IndexFunc(added, isLikeBad)
 	switch {
 	case i >= 0 && len(old) > 0:
 		why = fmt.Sprintf("the canary has %s instead of %s: export both names for one release", added[i], bad.Name())
@@ -57,4 +55,9 @@ func FindRenamed(ctx context.Context, canary, stable Lookup, bad promql.Selector
 		why = fmt.Sprintf("the canary has no series %s, which stable pods have before their first event: export it, or change the template", bad.Name())
 	}
 	return why, false, nil
+}
+
+// isSimilar reports whether name looks like a new name for the metric old.
+func isSimilar(old, name string) bool {
+	return strings.HasSuffix(name, "_"+old) || strings.HasSuffix(old, "_"+name) || mostSimilar(old, []string{name}, false) != ""
 }

@@ -44,7 +44,17 @@ func (e *Evidence) WhyUnseen() string {
 		if why, isSure, _ := e.lookup().Unlabeled(ctx, selectors[0]); isSure { // It only improves a message.
 			return why
 		}
-		return ""
+		why, _ := e.lookup(tally.Canary).ExplainUnscraped(ctx)
+		return why
+	})
+}
+
+// Successor returns the name under which the canary counts the total events instead, or "".
+func (e *Evidence) Successor() string {
+	return e.explain("successor "+e.measure.Total[0].String(), func(ctx context.Context) string {
+		// After an error, the canary still counts too little, which stops it too.
+		name, _ := diagnose.FindSuccessor(ctx, e.lookup(tally.Canary), e.lookup(tally.Stable), e.measure)
+		return name
 	})
 }
 

@@ -117,6 +117,9 @@ func (c *checker) metric(ctx context.Context, s *source, t metrics.Template) (v1
 	case s.Source == nil, s.podsErr != nil && (m.Ratio != nil || m.Latency != nil || m.Type == v1alpha1.MetricCounters):
 		return unknown, "", cmp.Or(s.podsErr, errNoSource)
 	}
+	if result, message, err := c.canary(ctx, s, m, t); result != pass || err != nil {
+		return result, message, err
+	}
 	all := metrics.Owners{Namespace: c.workload.Namespace, Workload: c.workload.Name, WorkloadKind: c.workload.Kind}
 	empty, known, err := evaluate.PreflightPods(ctx, s.Source.Source, t, all, c.Now)
 	switch {

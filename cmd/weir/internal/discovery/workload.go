@@ -120,7 +120,7 @@ func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.Po
 	}
 	slices.SortStableFunc(pods.Items, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	for i := range pods.Items {
-		if p := &pods.Items[i]; w.owns(p) && isRunning(p) && len(w.Pods.Names) < maxPods {
+		if p := &pods.Items[i]; w.Owns(p) && isRunning(p) && len(w.Pods.Names) < maxPods {
 			w.Pods.Names, w.Pods.Workload = append(w.Pods.Names, p.Name), ""
 			if w.runningLabels == nil {
 				w.runningLabels = p.Labels
@@ -130,8 +130,8 @@ func (c *Cluster) withPods(ctx context.Context, w *Workload, template *corev1.Po
 	return w
 }
 
-// owns reports whether a pod belongs to w. Many charts give the pods of workers and Jobs the same labels.
-func (w *Workload) owns(p *corev1.Pod) bool {
+// Owns reports whether a pod belongs to w. Many charts give the pods of workers and Jobs the same labels.
+func (w *Workload) Owns(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
 	if owner == nil {
 		return false
@@ -159,7 +159,7 @@ func (c *Cluster) ForeignPod(ctx context.Context, w *Workload, s *corev1.Service
 	var pods corev1.PodList
 	_ = c.List(ctx, &pods, client.InNamespace(w.Namespace), client.MatchingLabels(s.Spec.Selector)) // Preflight reports the error.
 	for i := range pods.Items {
-		if p := &pods.Items[i]; isRunning(p) && !w.owns(p) {
+		if p := &pods.Items[i]; isRunning(p) && !w.Owns(p) {
 			return p.Name
 		}
 	}
