@@ -2042,7 +2042,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2249,7 +2249,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
                                 maxLength: 32
                                 type: string
                             required:
