@@ -121,7 +121,7 @@ func (o *observation) shareOff(m *Measured) string {
 		return ""
 	case m.Failed:
 		return unmeasuredText
-	case m.Total < 100, m.IncludesUnrouted && o.stableAvailable == 0:
+	case m.Total < 100, m.IncludesUnrouted && o.stableAvailable == 0, o.isExplainedByBypass(m, weight):
 		return ""
 	case o.stableAvailable > 0:
 		weight = o.effectiveWeight(weight, o.available)
