@@ -88,6 +88,9 @@ func (d *draft) recordHarm(g *gate.Gate) {
 	}
 	if d.setAnalysisGate(g); g != nil {
 		reason, note := "LooksHarmful", fmt.Sprintf("Release %d waits at %s for %s", d.st.Release.Number, d.stepText(), g.Wait.Message)
+		if gate.IsRename(g.GateStatus) {
+			reason = "MetricRenamed"
+		}
 		if d.isSkewed() {
 			reason, note = "VersionSkew", sentences(note, d.skewRemedy())
 		} else {

@@ -79,6 +79,8 @@ func (o *observation) prohibition() *interruption {
 		return &interruption{event: lowered(goesToStable + " because " + gate.SkewCause)}
 	case o.harm() == nil:
 		return &interruption{event: lowered(goesToStable + " because it is not scraped")}
+	case gate.IsRename(o.harm().GateStatus):
+		return &interruption{event: lowered(goesToStable + " because " + gate.RenameCause)}
 	default:
 		return &interruption{event: lowered(goesToStable + " because it looks harmful")}
 	}

@@ -178,6 +178,8 @@ func gateOf(status *v1alpha1.GateStatus, now time.Time) Gate {
 		g.Title, g.Text, g.Until = "Soak time", "", upcoming("ends", g.Deadline, now)
 	case gate.IsSkew(*status):
 		g.Title, g.Text = string(g.Type), "version skew: "+g.Text
+	case gate.IsRename(*status):
+		g.Title, g.Text = string(g.Type), "renamed metric: "+g.Text
 	case gate.IsRingFinding(*status): // No analysis has found it.
 		g.Title = needsDecision.Text
 	case gate.WasHarm(*status):

@@ -95,6 +95,9 @@ func (g *Gate) Summary() string {
 		if IsSkew(g.GateStatus) {
 			return words.Capitalize(SkewCause)
 		}
+		if IsRename(g.GateStatus) {
+			return words.Capitalize(RenameCause)
+		}
 		if IsHarm(g.GateStatus) {
 			return "The new version looks harmful"
 		}

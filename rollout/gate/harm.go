@@ -51,7 +51,7 @@ func (s *Step) Harm() *Gate {
 	case v.IsSkew:
 		return skewGate(v.Doubt).about(v.Findings)
 	case v.Doubt != "":
-		return HarmGate(v.Doubt, s.Rollout).about(v.Findings)
+		return findingGate(v.Doubt, v.Findings, s.Rollout)
 	case s.looksWorse():
 		if g := s.analysis(&Standing{}); g.Wait.Reason == WaitTimedOut {
 			return HarmGate("it is still worse than tolerated after "+words.Span(s.Terms.Timeout)+", without proof"+words.Because(words.Headline(v.Message)), s.Rollout).about(v.Findings)
@@ -86,7 +86,7 @@ func RecordedHarm(gates []v1alpha1.GateStatus, rollout string) *Gate {
 	case IsSkew(gates[i]):
 		return skewGate(gates[i].Message).about(gates[i].Findings)
 	default:
-		return HarmGate(gates[i].Message, rollout).about(gates[i].Findings)
+		return findingGate(gates[i].Message, gates[i].Findings, rollout)
 	}
 }
 
