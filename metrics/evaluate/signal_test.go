@@ -208,6 +208,7 @@ func flow(service string, from, rate, share float64, times []metrics.Bucket) (se
 func TestSignalsCompared(t *testing.T) {
 	errors, durations := signal(), slowness()
 	errors.Ratio.MaxRatio, durations.Latency = "", &v1alpha1.LatencyMetric{Signal: v1alpha1.SignalRequestDuration}
+	durations.Latency.Tolerance = &v1alpha1.Tolerance{Absolute: "10us"} // These requests take less than the default.
 	cases := map[string]struct {
 		reason     string
 		metric     v1alpha1.Metric

@@ -59,7 +59,7 @@ func TestDrift(t *testing.T) {
 	}{
 		"OnlyChance": {periods(20, 24, 17, 21, 23, 18, 20, 22), 0, 0},
 		"Waves":      {periods(9000, 9000, 10000, 10000, 9000, 9000, 10000, 10000), 0.1, 0.2},
-		"TooShort":   {periods(100, 100, 100), UnknownDrift, unknownDrift},
+		"TooShort":   {periods(100, 100, 100), UnknownDrift, UnknownDrift},
 	} {
 		if got := Drift(tc.periods); got < tc.low || got > tc.high {
 			t.Errorf("%s: got %v, want from %v to %v", name, got, tc.low, tc.high)
