@@ -13,8 +13,9 @@ const (
 	// SamplesMissing means that a required metric lacks samples, and that traffic would not bring them. The first
 	// may be on their way, or the source may be down.
 	SamplesMissing
-	// SamplesOnlyOfStable means that the source scrapes the stable pods, but has not scraped the canary for minutes.
-	SamplesOnlyOfStable
+	// SamplesUnseen means that the source works, but has shown nothing of the canary for minutes: it scrapes only the
+	// stable pods, or the series of requests that the template names do not exist.
+	SamplesUnseen
 )
 
 // AreMissing reports whether a step has to wait for samples.

@@ -296,10 +296,10 @@ type ReleaseStatus struct {
 	// blind is true if no required metric can show that requests or jobs fail. The release is then unproven.
 	// +optional
 	Blind bool `json:"blind,omitempty"`
-	// unscrapedSince is when Weir found that only the stable pods are scraped. Until the canary's are too, a
-	// Deployment's canary gets no traffic.
+	// unseenSince is when Weir found that the metric source works, but shows nothing of the canary, for example
+	// because only the stable pods are scraped. Until that ends, a Deployment's canary gets no traffic.
 	// +optional
-	UnscrapedSince *metav1.Time `json:"unscrapedSince,omitempty"`
+	UnseenSince *metav1.Time `json:"unseenSince,omitempty"`
 	// secondPodAt is when Weir requested a second canary pod because the first one looked
 	// slightly worse than stable.
 	// +optional

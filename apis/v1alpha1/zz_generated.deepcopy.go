@@ -2608,8 +2608,8 @@ func (in *ReleaseStatus) DeepCopyInto(out *ReleaseStatus) {
 	}
 	out.ReleaseChange = in.ReleaseChange
 	out.Command = in.Command
-	if in.UnscrapedSince != nil {
-		in, out := &in.UnscrapedSince, &out.UnscrapedSince
+	if in.UnseenSince != nil {
+		in, out := &in.UnseenSince, &out.UnseenSince
 		*out = (*in).DeepCopy()
 	}
 	if in.SecondPodAt != nil {

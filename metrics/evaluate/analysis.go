@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/internal/feed"
@@ -93,6 +94,9 @@ func (a *analysis) verdict() metrics.Verdict {
 		c.add(m.template, m.Metric, m.outcome)
 	}
 	v := c.verdict()
+	if a.lacksAllRequests() {
+		v.Samples = evidence.SamplesUnseen
+	}
 	v.MissingUsers = a.lackedUsers
 	v.IsBlind = !hasMetric(a.request.Templates, metrics.ShowsFailures)
 	for _, m := range a.byUrgency { // Metrics may count the same events.

@@ -82,6 +82,8 @@ type outcome struct {
 	// samples says whether the metric sees the canary, and counted what a metric that counts events has read.
 	samples evidence.Samples
 	counted counted
+	// isScraped is true if the metric lacks samples of the canary, although that is scraped again and again.
+	isScraped bool
 	// unfair marks the windows in which cold or overloaded pods rule out a comparison.
 	unfair []bool
 }

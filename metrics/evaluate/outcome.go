@@ -61,6 +61,9 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 	case i.lacksPast && (!e.isStepNew() || c.Kind().IsSevere(step.canary, e.alpha)):
 		seen = step
 		o.setWithoutPast(c, step.canary, e.alpha)
+		if e.failsMostRequests(c, step.canary) {
+			o.step, o.reason, o.mayBeChance = v1alpha1.VerdictFail, ReasonWorseThanBefore, false
+		}
 	case step.stable.Total == 0 && !e.isStepNew():
 		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
 		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
@@ -110,6 +113,14 @@ func (o *outcome) setWithoutPast(c comparison, canary judge.Counts, alpha float6
 		o.excess, o.mayBeChance = canary.Bad/canary.Total, true
 		o.message = c.sideText(canary, " bad") + ", and " + o.message
 	}
+}
+
+// failsMostRequests reports whether a canary has failed over half of its requests for a while. That is no service's
+// normal state, so it needs no past. A blue/green release that has waited for the morning has none.
+func (e *evaluation) failsMostRequests(c comparison, canary judge.Counts) bool {
+	const most = 0.5
+
+	return c.Kind() == judge.Errors && !e.isStepNew() && e.exceeds(canary, most)
 }
 
 // setCounts sets the counts that o shows for both versions.

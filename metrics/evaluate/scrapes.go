@@ -93,6 +93,7 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 		return o, err
 	}
 	if canary.Successes > 0 && !canary.HasFailingJob {
+		o.isScraped = canary.Successes > 1
 		o.samples = max(o.samples, evidence.SamplesPresent)
 		return o, nil
 	}
@@ -146,7 +147,29 @@ func (e *evaluation) unscraped(o outcome, canary feed.Targets) outcome {
 	missing := e.noData(metrics.NoSeries, message, time.Time{})
 	missing.newest = o.newest
 	missing.missingSince = o.missingSince
-	missing.samples = evidence.SamplesOnlyOfStable
+	missing.samples = evidence.SamplesUnseen
 
 	return missing
+}
+
+// lacksAllRequests reports whether the canary is scraped, but every Ratio names series that neither version has had
+// for minutes. That happens after a version that has renamed them was promoted.
+func (a *analysis) lacksAllRequests() bool {
+	lacksAll := false
+	for _, m := range a.metrics {
+		if !metrics.ShowsFailures(m.Metric) {
+			continue
+		}
+
+		o := &m.outcome
+		hasSeries := o.counted.hasCanary || o.counted.hasStable
+		isAbsent := o.isScraped && o.reason == string(metrics.NoSeries) && !hasSeries
+		if m.Ratio == nil || !isAbsent || m.evaluation.inGracePeriod(m.evaluation.lastGrowth()) {
+			return false
+		}
+
+		lacksAll = true
+	}
+
+	return lacksAll
 }

@@ -69,6 +69,8 @@ func (s *targets) Counters(ctx context.Context, selector v1alpha1.Selector, owne
 
 func TestSamples(t *testing.T) {
 	memory := v1alpha1.Metric{Name: "memory", Type: v1alpha1.MetricGauge, Gauge: &v1alpha1.GaugeMetric{Value: "memory_bytes"}}
+	renamed := errorRate("")
+	renamed.Ratio.Bad, renamed.Ratio.Total = `former_total{code=~"5.."}`, "former_total"
 	advisory := errorRate("")
 	advisory.Role = v1alpha1.RoleAdvisory
 
@@ -90,19 +92,24 @@ func TestSamples(t *testing.T) {
 		want    evidence.Samples
 		message string
 	}{
-		"a scraped canary":    {metric: errorRate(""), seconds: 60, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesPresent},
-		"one without traffic": {metric: errorRate(""), seconds: 60, edit: unexposed, want: evidence.SamplesPresent},
-		"a new canary":        {metric: errorRate(""), seconds: 60, edit: noTarget, want: evidence.SamplesMissing},
-		"no target":           {metric: errorRate(""), seconds: 121, edit: noTarget, want: evidence.SamplesOnlyOfStable, message: "not among its targets"},
-		"a gauge":             {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesOnlyOfStable},
-		"a default value":     {metric: latency(), seconds: 200, edit: noTarget, want: evidence.SamplesOnlyOfStable},
-		"an advisory metric":  {metric: advisory, seconds: 121, edit: noTarget, want: evidence.SamplesUnknown},
+		"a scraped canary":       {metric: errorRate(""), seconds: 60, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesPresent},
+		"one without traffic":    {metric: errorRate(""), seconds: 60, edit: unexposed, want: evidence.SamplesPresent},
+		"a new canary":           {metric: errorRate(""), seconds: 60, edit: noTarget, want: evidence.SamplesMissing},
+		"no target":              {metric: errorRate(""), seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "not among its targets"},
+		"a gauge":                {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesUnseen},
+		"a default value":        {metric: latency(), seconds: 200, edit: noTarget, want: evidence.SamplesUnseen},
+		"an advisory metric":     {metric: advisory, seconds: 121, edit: noTarget, want: evidence.SamplesUnknown},
+		"a counter that is gone": {metric: renamed, seconds: 121, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesUnseen},
+		"beside one that is not": {
+			metric: renamed, seconds: 121, want: evidence.SamplesMissing,
+			edit: func(_ *targets, r *metrics.Request) { r.Templates = append(r.Templates, template(errorRate(""))) },
+		},
 		"failing scrapes": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesOnlyOfStable, message: `job "app" fails`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" fails`,
 			edit: func(s *targets, _ *metrics.Request) { s.pods[1].down = true },
 		},
 		"failing scrapes beside a proxy": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesOnlyOfStable, message: `job "app" fails`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" fails`,
 			edit: func(s *targets, _ *metrics.Request) {
 				s.pods[1].down = true
 				s.sidecars = map[byte]float64{'c': 1, 's': 1}
@@ -116,7 +123,7 @@ func TestSamples(t *testing.T) {
 			},
 		},
 		"scrapes that stop": {
-			metric: errorRate(""), seconds: 300, want: evidence.SamplesOnlyOfStable,
+			metric: errorRate(""), seconds: 300, want: evidence.SamplesUnseen,
 			edit: func(s *targets, _ *metrics.Request) { s.pods[1].gone = 170 },
 		},
 		"scrapes that have just stopped": {
@@ -144,7 +151,7 @@ func TestSamples(t *testing.T) {
 		},
 		"a Service that does not select the canary yet": {metric: errorRate(""), seconds: 121, edit: byService, want: evidence.SamplesUnknown},
 		"a route's Service": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesOnlyOfStable,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen,
 			edit: func(s *targets, r *metrics.Request) {
 				byService(s, r)
 				r.CanaryServices = []string{"web-canary"}
@@ -182,7 +189,7 @@ func TestSamples(t *testing.T) {
 			if v.Samples != tc.want || !strings.Contains(v.Message, tc.message) {
 				t.Errorf("got samples %d and %q, want %d and %q", v.Samples, v.Message, tc.want, tc.message)
 			}
-			if tc.want == evidence.SamplesOnlyOfStable && v.Step != v1alpha1.VerdictNoData {
+			if tc.want == evidence.SamplesUnseen && v.Step != v1alpha1.VerdictNoData {
 				t.Errorf("got the verdict %s for an unscraped canary", v.Step)
 			}
 		})

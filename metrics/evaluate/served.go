@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"cmp"
+	"math"
 	"sort"
 	"time"
 
@@ -56,7 +57,8 @@ func (e *evaluation) countedSoFar() counted {
 // missingUsers returns how many more users the canary has to serve. That is zero if no required metric counts users,
 // or if none can be expected.
 func (a *analysis) missingUsers() int {
-	if !countsUsers(&a.request) {
+	// A person may have accepted that the canary counts nothing, as after it has renamed its counter.
+	if !countsUsers(&a.request) || a.request.Accepted.CoversIdle() {
 		return 0
 	}
 
@@ -165,7 +167,7 @@ func (c requestCounter) served() float64 {
 
 func (c requestCounter) expectsUsers() bool {
 	canary, stable, _, _ := c.versions() // The outcome has the error.
-	if c.isPassedBy(canary.Users(c.stepStart()), stable.Users(c.stepStart())) {
+	if c.isPassedBy(canary.Users(c.stepStart()), stable.Users(c.stepStart())) && !c.mayLoseRequests(stable) {
 		return false
 	}
 
@@ -173,6 +175,26 @@ func (c requestCounter) expectsUsers() bool {
 	usage, err := c.evidence.RequestUsage(canary.Users(since) + stable.Users(since))
 
 	return err != nil || usage != feed.Unused
+}
+
+// mayLoseRequests reports whether a route may send the canary requests that it does not count. Only a stable version
+// that is as busy as before the release shows that the route sends none.
+func (c requestCounter) mayLoseRequests(stable tally.Counted) bool {
+	r := &c.request
+	if !c.routed() || c.comparison.By != nil { // Proxies also count the requests that the pods lose.
+		return false
+	}
+
+	past, err := c.evidence.Past()
+	if err != nil || past.Rate == 0 {
+		return true
+	}
+
+	_, events := stable.Of(0).Since(c.stepStart())
+	rate := events / r.Now.Sub(c.stepStart()).Seconds() / float64(len(r.Stable(c.comparison.Measure).Names))
+	usual := past.Rate / float64(len(past.Pods))
+
+	return math.Abs(rate/usual-1) >= fractionOf(cmp.Or(r.Weight, r.SessionWeight))/2
 }
 
 // awaitReturn gives a step time to judge users who have just returned, as in the morning. All other waits of the step
@@ -225,7 +247,7 @@ func (c jobCounter) expectsUsers() bool {
 	config, _ := parse.Counters(&c.request.Request, c.metric) // The outcome has the error.
 
 	stable, err := c.evidence.Jobs(config, tally.Stable, c.stepStart(), c.settled(jobsSettle))
-	if err == nil && c.isPassedBy(c.served(), stable) {
+	if err == nil && !c.routed() && c.isPassedBy(c.served(), stable) {
 		return false
 	}
 

@@ -163,3 +163,46 @@ func TestUsersReturn(t *testing.T) {
 		}
 	}
 }
+
+func TestSilentCanaryBehindRoute(t *testing.T) {
+	for name, tc := range map[string]struct {
+		// rate is that of the stable pod during the release. Before, it is 1.
+		rate     float64
+		accepted []v1alpha1.Finding
+		want     int
+	}{
+		"no caller uses the route":  {rate: 1},
+		"the canary loses its half": {rate: 0.5, want: 10},
+		"the morning may hide that": {rate: 5, want: 10},
+		"a person has accepted it":  {rate: 0.5, accepted: []v1alpha1.Finding{{Type: v1alpha1.FindingUncounted, Percent: 100}}},
+	} {
+		served := func(t float64) float64 { return arrivals(-days, 0, 1)(t) + arrivals(0, days, tc.rate)(t) }
+		f := &fixture{scrape: 15, pods: []pod{{name: "s1", born: -days, served: served, failed: never}, {name: "c1", served: never, failed: never}}}
+		request := f.request(600, template(errorRate("")))
+		request.CountsUsers, request.Weight, request.Accepted = true, 5000, tc.accepted
+
+		v, err := f.evaluator().Evaluate(t.Context(), request)
+		if err != nil || v.MissingUsers != tc.want {
+			t.Errorf("%s: got %d missing users and the error %v, want %d", name, v.MissingUsers, err, tc.want)
+		}
+	}
+}
+
+// TestBlueGreenInTheMorning has a canary with all traffic, and no requests in the hour before the release.
+func TestBlueGreenInTheMorning(t *testing.T) {
+	users := arrivals(5*hours, days, 1)
+
+	for share, want := range map[float64]bool{1: true, 0.2: false} {
+		f := &fixture{scrape: 15, pods: []pod{
+			{name: "s1", born: -days, served: arrivals(-6*hours, -5*hours, 1), failed: never},
+			{name: "c1", served: users, failed: func(t float64) float64 { return math.Floor(share * users(t)) }},
+		}}
+		request := f.request(5*hours+90, template(errorRate("")))
+		request.AllTraffic = true
+
+		v, err := f.evaluator().Evaluate(t.Context(), request)
+		if err != nil || !v.IsDeclining() || (v.FailedDecline() != nil) != want {
+			t.Errorf("with a share of %g failing, got %s, %+v and the error %v; want a failure: %t", share, v.Value, v.Declines, err, want)
+		}
+	}
+}

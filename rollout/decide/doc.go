@@ -41,7 +41,7 @@
 //	fallback.go     which revision serves while stable is down
 //	capacity.go     whether a version has the pods for its share
 //	unread.go       failed reads
-//	unscraped.go    no traffic for a canary that the analysis cannot see
+//	unseen.go       no traffic for a canary that the analysis cannot see
 //	failed.go       versions that stay held, with version.go
 //	restart.go      when Weir replaces stable pods itself, with restart_*.go
 //	injected.go     broken containers that admission has added

@@ -53,7 +53,7 @@ func (d *decider) guard() {
 	if !d.acceptHarm() {
 		d.recordHarm(harm)
 	}
-	d.followScrapes()
+	d.followSamples()
 	d.followServices()
 	if d.decrease(); len(d.effects) == 0 { // A decrease may have interrupted the step.
 		d.rollBackAtTimeout()
@@ -149,8 +149,8 @@ func (d *draft) ending() ending {
 	if d.stage.GoesUp() && d.isLate() && d.overdue() {
 		return ending{cause: v1alpha1.CauseDeadlineExceeded, live: true, message: d.overdueText()}
 	}
-	if d.isScrapeOverdue() {
-		return ending{cause: v1alpha1.CauseFailed, live: true, message: "the new version was not scraped within the timeout of the analysis, and onMissingData is Rollback"}
+	if d.isUnseenTooLong() {
+		return ending{cause: v1alpha1.CauseFailed, live: true, message: "the new version had no samples within the timeout of the analysis, and onMissingData is Rollback"}
 	}
 	if d.mustStartOver() {
 		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "spec.traffic has changed, so the version starts over"}

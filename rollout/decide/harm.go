@@ -23,11 +23,11 @@ func (o *observation) harm() *gate.Gate {
 	return nil
 }
 
-// ban returns the gate that keeps the canary from serving because it looks harmful or is not scraped, or nil.
-func (o *observation) ban() *gate.Gate { return cmp.Or(o.harm(), o.scrapeGate()) }
+// ban returns the gate that keeps the canary from serving because it looks harmful or Weir cannot see it, or nil.
+func (o *observation) ban() *gate.Gate { return cmp.Or(o.harm(), o.unseenGate()) }
 
 // isBanned reports whether ban has a result.
-func (o *observation) isBanned() bool { return o.harm() != nil || o.isUnscraped() }
+func (o *observation) isBanned() bool { return o.harm() != nil || o.isUnseen() }
 
 // isShielded reports whether the canary must have no traffic because it is banned.
 func (o *observation) isShielded() bool { return o.shielded && o.isBanned() && !o.isOnlyServer() }

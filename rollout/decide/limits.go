@@ -78,7 +78,7 @@ func (o *observation) prohibition() *interruption {
 	case o.isSkewed():
 		return &interruption{event: lowered(goesToStable + " because " + gate.SkewCause)}
 	case o.harm() == nil:
-		return &interruption{event: lowered(goesToStable + " because it is not scraped")}
+		return &interruption{event: lowered(goesToStable + " because Weir cannot see it")}
 	case gate.IsRename(o.harm().GateStatus):
 		return &interruption{event: lowered(goesToStable + " because " + gate.RenameCause)}
 	default:

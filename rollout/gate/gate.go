@@ -79,8 +79,8 @@ func (g *Gate) Summary() string {
 		}
 		return "Waiting for the soak time to end"
 	case WaitMissingData:
-		if g.Name == unscrapedName {
-			return "The new version is not scraped, unlike the stable one"
+		if g.Name == unseenName {
+			return "Weir cannot see the new version"
 		}
 		return "Metrics are missing"
 	case WaitShare:

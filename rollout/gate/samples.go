@@ -69,13 +69,13 @@ func withSamples(gates []Gate, samples Gate) []Gate {
 	return slices.Insert(gates, at, samples)
 }
 
-// unscrapedName is the name of the gate that stands for a canary that has stopped serving because it is not scraped.
-const unscrapedName = "scrapes"
+// unseenName is the name of the gate that stands for a canary that has stopped serving because Weir cannot see it.
+const unseenName = "unseen"
 
-// UnscrapedGate returns that gate. outcome says what happens to the canary.
-func UnscrapedGate(outcome, remedy string) *Gate {
+// UnseenGate returns that gate. outcome says what happens to the canary.
+func UnseenGate(outcome, remedy string) *Gate {
 	return &Gate{
-		GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: unscrapedName, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData},
-		Wait:       Wait{Reason: WaitMissingData, Message: "the new version to be scraped", Cause: outcome, Remedy: remedy},
+		GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, Name: unseenName, State: v1alpha1.GateWaiting, Reason: v1alpha1.GateNoData},
+		Wait:       Wait{Reason: WaitMissingData, Message: "metrics of the new version", Cause: outcome, Remedy: remedy},
 	}
 }

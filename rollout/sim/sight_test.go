@@ -115,7 +115,7 @@ func (env *environment) limitSight(v *gate.Verdict, st *v1alpha1.RolloutStatus) 
 	case env.isUnscraped():
 		*v = empty
 		v.Value, v.Step = v1alpha1.VerdictNoData, v1alpha1.VerdictNoData
-		v.Samples, v.MissingSince, v.Message = evidence.SamplesOnlyOfStable, st.Release.StartTime.Time, "its pods are no targets"
+		v.Samples, v.MissingSince, v.Message = evidence.SamplesUnseen, st.Release.StartTime.Time, "its pods are no targets"
 	case env.sight.isNight:
 		*v = empty
 		v.Samples = evidence.SamplesPresent
@@ -166,7 +166,7 @@ func (env *environment) checkSightAtRest() {
 	}
 
 	if !env.isUnscraped() {
-		if st.Release.UnscrapedSince != nil && env.hasPods(hashNamed(st.Canary.Revision)) {
+		if st.Release.UnseenSince != nil && env.hasPods(hashNamed(st.Canary.Revision)) {
 			env.violate("UnscrapedCanaryHasNoTraffic", "release %d is scraped again, and still waits for that", st.Release.Number)
 		}
 		return
@@ -195,7 +195,7 @@ func (env *environment) waitsForSight(reason decide.WaitReason) bool {
 
 // scrapesMissed reports whether onMissingData asks to roll back a canary that has been unscraped for the timeout.
 func (env *environment) scrapesMissed(p *process, old *v1alpha1.RolloutStatus) bool {
-	a, since := env.rollout.live().Spec.Analysis, old.Release.UnscrapedSince
+	a, since := env.rollout.live().Spec.Analysis, old.Release.UnseenSince
 	if since == nil || a.OnMissingData != v1alpha1.HoldActionRollback || p.decidedBy.Samples == evidence.SamplesPresent {
 		return false
 	}

@@ -99,7 +99,7 @@ spec:
                 type: string
               release:
                 description: release is the target's status.release.number. To expedite
-                  status.next, it is one more.
+                  or promote status.next, it is one more.
                 format: int64
                 minimum: 1
                 type: integer

@@ -1613,7 +1613,8 @@ spec:
                   a slot or a predecessor, if any.
                 properties:
                   reason:
-                    description: reason is Frozen, Queued, WaitingForPredecessor or, for a MetricSource, WaitingForEvidence.
+                    description: reason is Frozen, Queued, WaitingForPredecessor or,
+                      for a MetricSource, WaitingForEvidence.
                     maxLength: 64
                     type: string
                   revert:
@@ -2558,9 +2559,9 @@ spec:
                       unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
-                  unscrapedSince:
+                  unseenSince:
                     description: |-
-                      unscrapedSince is when Weir found that only the stable pods are scraped. Until the canary's are too, a Deployment's canary gets no traffic.
+                      unseenSince is when Weir found that the metric source works, but shows nothing of the canary, for example because only the stable pods are scraped. Until that ends, a Deployment's canary gets no traffic.
                     format: date-time
                     type: string
                   verifiedAt:

@@ -33,7 +33,7 @@ func pushUnscraped(f *framework.Fixture, annotation, value string) {
 func isShielded(r *v1alpha1.Rollout) bool {
 	st := &r.Status
 
-	return st.Release.StepIndex == 0 && st.Release.UnscrapedSince != nil && st.Exposure.Accepted == "0%"
+	return st.Release.StepIndex == 0 && st.Release.UnseenSince != nil && st.Exposure.Accepted == "0%"
 }
 
 func TestUnscrapedVersion(t *testing.T) {
@@ -57,7 +57,7 @@ func TestUnscrapedVersion(t *testing.T) {
 			}
 			t.Logf("the canary lost its traffic after %s", time.Since(exposed.Time))
 
-			f.AwaitEvent("NotScraped", "scrapes the stable pods")
+			f.AwaitEvent("CanaryUnseen", "scrapes the stable pods")
 			f.Await("a call for people", framework.InState(v1alpha1.ReasonHeld))
 			quiet := time.Now()
 			f.Consistently("the canary has no traffic", time.Minute, isShielded)
@@ -66,7 +66,7 @@ func TestUnscrapedVersion(t *testing.T) {
 			why := f.Weir(0, framework.Admin, "why", framework.Name)
 			check := f.Weir(exitCheckFailed, framework.Admin, "check", framework.Name, "--prometheus", f.PrometheusURL)
 			t.Logf("why:\n%s\ncheck:\n%s", why, check)
-			if !strings.Contains(why, "is not scraped") || !strings.Contains(check, "canary") {
+			if !strings.Contains(why, "Weir cannot see the new version") || !strings.Contains(check, "canary") {
 				t.Error("why and check do not both name the canary's scrapes")
 			}
 
