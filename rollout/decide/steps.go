@@ -233,15 +233,16 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 func (p plan) canaryOf(st *v1alpha1.RolloutStatus, n int32) gate.Canary {
 	index, weight := st.Release.StepIndex, st.Record.DesiredWeight
 
-	// A restart brings a version that has served all along, and may be urgent, as for a new Secret.
+	// A restart or a revert brings a version that has served users before, and may be urgent.
 	isRestart := st.Record.Core != "" && st.Record.Core == st.Record.StableCore
+	hasServed := isRestart || recordedVersion(st).goesBack(st.History)
 
 	// Each step of a StatefulSet has its own counts, so the last one would wait for the users a second time.
 	hasHadChance := p.stateful && index > 0 && weight == v1alpha1.FullWeight && p.at(index-1).exposure(n, p.sharing) > 0
 
 	return gate.Canary{
 		HasPods:      p.at(index).size(weight, n, p.sharing) > 0,
-		IsLastChance: weight > 0 && p.weightAfter(st, n) == v1alpha1.FullWeight && !isRestart && !hasHadChance,
+		IsLastChance: weight > 0 && p.weightAfter(st, n) == v1alpha1.FullWeight && !hasServed && !hasHadChance,
 	}
 }
 

@@ -2,6 +2,7 @@ package gate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -238,7 +239,10 @@ func (s *Step) handleMissingData(out *Standing, g *Gate) {
 	if s.Terms.OnMissingData != v1alpha1.HoldActionRollback {
 		return
 	}
-	if until := s.missingSince().Add(s.Terms.Timeout); s.Now.Before(until) {
+
+	// A gap that is older than the step counts from the step's start.
+	until := slices.MaxFunc([]time.Time{s.missingSince(), s.Since}, time.Time.Compare).Add(s.Terms.Timeout)
+	if s.Now.Before(until) {
 		out.wakeAt(until)
 		return
 	}

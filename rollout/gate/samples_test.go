@@ -68,7 +68,7 @@ func TestMissingSamplesCanRollBack(t *testing.T) {
 	analysis := &v1alpha1.Analysis{OnMissingData: v1alpha1.HoldActionRollback}
 	step := Step{
 		Terms: TermsOf(nil, analysis, Nobody).OfCanary(analysis, Canary{HasPods: true}), Since: now,
-		Verdict: &Verdict{Step: v1alpha1.VerdictNoData, Samples: evidence.SamplesMissing, MissingSince: now},
+		Verdict: &Verdict{Step: v1alpha1.VerdictNoData, Samples: evidence.SamplesMissing, MissingSince: now.Add(-time.Hour)},
 	}
 
 	for age, want := range map[time.Duration]v1alpha1.GateState{DefaultTimeout - time.Second: v1alpha1.GateWaiting, DefaultTimeout: v1alpha1.GateFailed} {

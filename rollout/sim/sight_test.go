@@ -150,10 +150,12 @@ func (env *environment) checkSeen(p *process, old, now *v1alpha1.RolloutStatus) 
 		return
 	}
 
-	// The user has asked for these, and a restart brings no new version.
+	// The user has asked for these, and a version that was stable has served before.
 	advancesAnyway := spec.Analysis.OnLowTraffic == v1alpha1.OnTimeoutAdvance || spec.Analysis.OnTimeout == v1alpha1.OnTimeoutAdvance && !env.sight.isNight
-	isRestart := old.Record.Core == old.Record.StableCore
-	if !advancesAnyway && !isRestart {
+	wasStable := old.Record.Core == old.Record.StableCore || slices.ContainsFunc(old.History, func(h v1alpha1.HistoryEntry) bool {
+		return h.ReplacedCore == old.Record.Core
+	})
+	if !advancesAnyway && !wasStable {
 		env.violate("NoPromotionWithoutUsers", "release %d leaves step %d before it has served anybody", old.Release.Number, old.Release.StepIndex)
 	}
 }

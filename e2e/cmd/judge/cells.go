@@ -109,7 +109,7 @@ func cells(runs int) []cell {
 		leakCells(runs), allTrafficCells(runs),
 		compareCells(runs), badCells(max(1, runs/2)), goodCells(runs), noiseCells(runs), faultCells(sixth), watchCells(sixth),
 		errorCells(third), hardCells(sixth), latencyCells(sixth), warmUpCells(sixth), mixedCells(runs), shardCells(runs),
-		sliceCells(runs), initCells(runs), smallCells(runs), answerCells(runs), disturbedCells(runs),
+		sliceCells(runs), initCells(runs), smallCells(runs), quietCells(runs), answerCells(runs), disturbedCells(runs),
 		neighborCells(runs), loadCells(max(1, runs/2), max(1, runs/5)), appCells(max(1, runs/2), max(1, runs/5)),
 	)
 }

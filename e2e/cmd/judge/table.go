@@ -59,7 +59,7 @@ var tables = []table{
 	{groupApps, "Refusals, hangs and probes (medians)", []column{promoted, rolledBack, confidence, held, unproven, repeated, takes, after}},
 	{groupSlices, "Faults that the totals hide, in ten endpoints (medians)", []column{promoted, rolledBack, confidence, held, repeated, takes, after}},
 	{groupInit, "Good versions with refused, active and by, by the kind of noise (medians)", []column{rolledBack, confidence, held, secondPod, repeated, takes}},
-	smallTable, answersTable, disturbedTable,
+	smallTable, quietTable, answersTable, disturbedTable,
 	{groupNeighbors, "Calls to 20 neighbors (median times since the fault began)", []column{
 		rolledBack, confidence,
 		{"after", func(r *Row) string {

@@ -76,7 +76,7 @@ func goals() []goal {
 // targets evaluates every goal that has rows.
 func (f *Figures) targets() []Target {
 	var out []Target
-	for _, g := range slices.Concat(goals(), leakGoals(), pastGoals(), sliceGoals(), fittedGoals(), compareGoals(), disturbedGoals(), answerGoals()) {
+	for _, g := range slices.Concat(goals(), leakGoals(), pastGoals(), sliceGoals(), fittedGoals(), quietGoals(), compareGoals(), disturbedGoals(), answerGoals()) {
 		var worst *Row
 		rows, missed := 0, 0
 		for i := range f.Rows {
