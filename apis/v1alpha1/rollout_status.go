@@ -300,6 +300,9 @@ type ReleaseStatus struct {
 	// because only the stable pods are scraped. Until that ends, a Deployment's canary gets no traffic.
 	// +optional
 	UnseenSince *metav1.Time `json:"unseenSince,omitempty"`
+	// unseenCount is how often that has happened in this release.
+	// +optional
+	UnseenCount int32 `json:"unseenCount,omitempty"`
 	// secondPodAt is when Weir requested a second canary pod because the first one looked
 	// slightly worse than stable.
 	// +optional

@@ -103,13 +103,16 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 		return o, err
 	}
 
+	// With all traffic behind a plain Service, the stable pods may be no targets any more.
+	failsAlone := canary.HasFailingJob && !stable.HasFailingJob
+
 	switch {
 	case canary.Successes > 0 && stable.HasFailingJob:
 		// A job that fails for both versions, as for a port without metrics, hides nothing.
 		o.samples = max(o.samples, evidence.SamplesPresent)
 	case e.isFoundOnlyWithTraffic(o, canary, stable):
 		o.samples = evidence.SamplesUnknown
-	case stable.Successes == 0:
+	case stable.Successes == 0 && !failsAlone:
 		// The source scrapes neither version, so only the metric itself can tell whether it has data.
 	case stable.Successes == 1, e.inGracePeriod(e.lastGrowth()):
 		// After an outage of the source, it may just not have been the canary's turn yet.
@@ -141,7 +144,7 @@ func (e *evaluation) isFoundOnlyWithTraffic(o outcome, canary, stable feed.Targe
 func (e *evaluation) unscraped(o outcome, canary feed.Targets) outcome {
 	message := "the source scrapes the stable pods, but the canary's pods are not among its targets: compare their labels, annotations and ports"
 	if canary.HasFailingJob {
-		message = fmt.Sprintf("the source scrapes the stable pods, but its job %q fails for the canary's pods: check that they still serve their metrics", canary.FailingJob)
+		message = fmt.Sprintf("the source's job %q cannot scrape the canary's pods, unlike the stable ones: check that they still serve their metrics", canary.FailingJob)
 	}
 
 	missing := e.noData(metrics.NoSeries, message, time.Time{})

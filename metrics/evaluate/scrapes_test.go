@@ -57,7 +57,7 @@ func (s *targets) Counters(ctx context.Context, selector v1alpha1.Selector, owne
 		if !ok {
 			continue
 		}
-		sidecar := metrics.Series{Owner: up.Owner, Labels: map[string]string{"__name__": "up", "job": "proxy"}}
+		sidecar := metrics.Series{Owner: up.Owner, Labels: map[string]string{"__name__": "up", "job": "app", "instance": "10.0.0.1:4191"}}
 		for _, sample := range up.Samples {
 			sidecar.Samples = append(sidecar.Samples, metrics.Sample{Time: sample.Time, Value: value})
 		}
@@ -105,14 +105,22 @@ func TestSamples(t *testing.T) {
 			edit: func(_ *targets, r *metrics.Request) { r.Templates = append(r.Templates, template(errorRate(""))) },
 		},
 		"failing scrapes": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" fails`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" cannot scrape`,
 			edit: func(s *targets, _ *metrics.Request) { s.pods[1].down = true },
 		},
 		"failing scrapes beside a proxy": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" fails`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" cannot scrape`,
 			edit: func(s *targets, _ *metrics.Request) {
 				s.pods[1].down = true
 				s.sidecars = map[byte]float64{'c': 1, 's': 1}
+			},
+		},
+		"failing scrapes after a Service has switched": {
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen,
+			edit: func(s *targets, r *metrics.Request) {
+				s.pods[0].gone = 1
+				s.pods[1].down = true
+				r.AllTraffic = true
 			},
 		},
 		"a job that fails for both versions": {

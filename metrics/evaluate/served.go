@@ -2,7 +2,6 @@ package evaluate
 
 import (
 	"cmp"
-	"math"
 	"sort"
 	"time"
 
@@ -27,7 +26,7 @@ const (
 	// returnSoak is the least time for which a step watches users who have returned, and returnPatience the most.
 	returnSoak, returnPatience = 5 * time.Minute, 10 * time.Minute
 	// passedBy is how many times its own work must have been due to a canary that the users do not reach.
-	passedBy = 200
+	passedBy = 20
 )
 
 // counted is what a Ratio, Latency or Count has read.
@@ -109,7 +108,7 @@ func (a *analysis) userCounters() []userCounter {
 		switch {
 		case m.Role == v1alpha1.RoleAdvisory:
 		case m.Type == v1alpha1.MetricCounters:
-			jobs = append(jobs, jobCounter{&m.evaluation, m.Counters})
+			jobs = append(jobs, jobCounter{&m.evaluation, m.Counters, m.outcome.isSuspected})
 		case e == nil:
 		case m.Ratio != nil:
 			ratios = append(ratios, requestCounter{e})
@@ -135,17 +134,25 @@ func (e *evaluation) settled(settle time.Duration) time.Time {
 	return e.request.Now.Add(-min(max(waited, 0), settle))
 }
 
-// isPassedBy reports whether users do not reach the canary, given the work of both versions in this step. That happens
-// beside an elected leader, or if no caller uses the route.
-func (e *evaluation) isPassedBy(canary, stable float64) bool {
-	r := &e.request
-
-	odds := float64(e.canaryReplicas()) / max(1, e.stableReplicas())
-	if weight := cmp.Or(r.Weight, r.SessionWeight); weight > 0 {
-		odds = float64(weight) / float64(max(1, v1alpha1.FullWeight-weight))
+// sharedSince returns since when the canary's pods have been able to take work from the stable ones.
+func (e *evaluation) sharedSince() time.Time {
+	if e.request.AllTraffic {
+		return e.stepStart() // The step before may have given them none.
 	}
 
-	return stable*min(1, odds) >= passedBy*max(1, canary)
+	return e.request.Start
+}
+
+// isPassedBy reports whether the pods divide the work so that the canary gets none, as beside an elected leader. The
+// arguments are the work of both versions since sharedSince.
+func (e *evaluation) isPassedBy(canary, stable float64) bool {
+	if e.routed() {
+		return false
+	}
+
+	odds := min(1, float64(e.canaryReplicas())/max(1, e.stableReplicas()))
+
+	return stable*odds >= passedBy*max(1, canary)
 }
 
 // requestCounter counts the requests of a Ratio or a Latency.
@@ -167,7 +174,7 @@ func (c requestCounter) served() float64 {
 
 func (c requestCounter) expectsUsers() bool {
 	canary, stable, _, _ := c.versions() // The outcome has the error.
-	if c.isPassedBy(canary.Users(c.stepStart()), stable.Users(c.stepStart())) && !c.mayLoseRequests(stable) {
+	if c.isPassedBy(canary.Users(c.sharedSince()), stable.Users(c.sharedSince())) {
 		return false
 	}
 
@@ -175,26 +182,6 @@ func (c requestCounter) expectsUsers() bool {
 	usage, err := c.evidence.RequestUsage(canary.Users(since) + stable.Users(since))
 
 	return err != nil || usage != feed.Unused
-}
-
-// mayLoseRequests reports whether a route may send the canary requests that it does not count. Only a stable version
-// that is as busy as before the release shows that the route sends none.
-func (c requestCounter) mayLoseRequests(stable tally.Counted) bool {
-	r := &c.request
-	if !c.routed() || c.comparison.By != nil { // Proxies also count the requests that the pods lose.
-		return false
-	}
-
-	past, err := c.evidence.Past()
-	if err != nil || past.Rate == 0 {
-		return true
-	}
-
-	_, events := stable.Of(0).Since(c.stepStart())
-	rate := events / r.Now.Sub(c.stepStart()).Seconds() / float64(len(r.Stable(c.comparison.Measure).Names))
-	usual := past.Rate / float64(len(past.Pods))
-
-	return math.Abs(rate/usual-1) >= fractionOf(cmp.Or(r.Weight, r.SessionWeight))/2
 }
 
 // awaitReturn gives a step time to judge users who have just returned, as in the morning. All other waits of the step
@@ -234,11 +221,22 @@ func (e *evaluation) awaitReturn(o outcome, canary tally.Counted) evidence.Wait 
 type jobCounter struct {
 	*evaluation
 	metric *v1alpha1.CountersMetric
+	// isSuspected is true while a counter looks harmful, without proof.
+	isSuspected bool
+}
+
+// settledJobs returns the time up to which jobs count as served.
+func (c jobCounter) settledJobs() time.Time {
+	if c.isSuspected {
+		return c.settled(suspicionPatience) // The step's own wait for a proof may have run out overnight.
+	}
+
+	return c.settled(jobsSettle)
 }
 
 func (c jobCounter) served() float64 {
 	config, _ := parse.Counters(&c.request.Request, c.metric) // The outcome has the error.
-	jobs, _ := c.evidence.Jobs(config, tally.Canary, c.request.Start, c.settled(jobsSettle))
+	jobs, _ := c.evidence.Jobs(config, tally.Canary, c.request.Start, c.settledJobs())
 
 	return jobs
 }
@@ -246,8 +244,8 @@ func (c jobCounter) served() float64 {
 func (c jobCounter) expectsUsers() bool {
 	config, _ := parse.Counters(&c.request.Request, c.metric) // The outcome has the error.
 
-	stable, err := c.evidence.Jobs(config, tally.Stable, c.stepStart(), c.settled(jobsSettle))
-	if err == nil && !c.routed() && c.isPassedBy(c.served(), stable) {
+	stable, err := c.evidence.Jobs(config, tally.Stable, c.sharedSince(), c.settledJobs())
+	if err == nil && c.isPassedBy(c.served(), stable) {
 		return false
 	}
 

@@ -83,6 +83,7 @@ func TestMissingUsers(t *testing.T) {
 		"with 70 users a day":          {stable: arrivals(-7*days, 0, 70/days), seconds: 600},
 		"a new service with users":     {age: 600, stable: arrivals(-500, -450, 1), seconds: 600, want: 10},
 		"a new service that was tried": {age: 600, stable: arrivals(-500, -495, 1), seconds: 600},
+		"beside a quiet leader":        {stable: arrivals(-days, days, 1.0/60), seconds: 1800},
 		"beside a leader":              {stable: arrivals(-days, days, 1), seconds: 600},
 	} {
 		for _, metric := range []v1alpha1.Metric{errorRate(""), {Name: "counters", Type: v1alpha1.MetricCounters}} {
@@ -171,7 +172,6 @@ func TestSilentCanaryBehindRoute(t *testing.T) {
 		accepted []v1alpha1.Finding
 		want     int
 	}{
-		"no caller uses the route":  {rate: 1},
 		"the canary loses its half": {rate: 0.5, want: 10},
 		"the morning may hide that": {rate: 5, want: 10},
 		"a person has accepted it":  {rate: 0.5, accepted: []v1alpha1.Finding{{Type: v1alpha1.FindingUncounted, Percent: 100}}},
@@ -204,5 +204,18 @@ func TestBlueGreenInTheMorning(t *testing.T) {
 		if err != nil || !v.IsDeclining() || (v.FailedDecline() != nil) != want {
 			t.Errorf("with a share of %g failing, got %s, %+v and the error %v; want a failure: %t", share, v.Value, v.Declines, err, want)
 		}
+	}
+}
+
+// TestSilentCanaryGainsNothing has a canary that is scraped, but counts none of a share that is too small to miss in the sum.
+func TestSilentCanaryGainsNothing(t *testing.T) {
+	served := func(t float64) float64 { return arrivals(-days, 0, 2)(t) + arrivals(0, days, 1.9)(t) }
+	f := &fixture{scrape: 15, pods: []pod{{name: "s1", born: -days, served: served, failed: never}, {name: "c1", served: never, failed: never}}}
+	request := f.request(620, template(errorRate("")))
+	request.Weight, request.NextWeight = 500, 2500
+
+	v, err := f.evaluator().Evaluate(t.Context(), request)
+	if err != nil || !v.IsIdle() && v.Doubt == "" {
+		t.Errorf("got %s (%s) and the error %v, which would end the step for little traffic", v.Step, v.Reason, err)
 	}
 }

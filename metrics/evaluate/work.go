@@ -92,6 +92,10 @@ func (e *evaluation) routedShare(m measure, canary, stable tally.Counted) (findi
 // mayBeCutOff reports whether there is reason to doubt that a canary with a tiny part of its due gets all that the
 // route sends it. The tiny part alone is none, because most callers may bypass the route.
 func (e *evaluation) mayBeCutOff(m measure, canary, stable tally.Counted, weight int32) (bool, error) {
+	// Only a request that it has counted shows that the canary can count any.
+	if canary.Users(e.request.Start) < 1 {
+		return true, nil
+	}
 	if canary.Users(e.stepStart()) < 1 && e.request.Now.Sub(e.stepStart()) < evidence.FirstRequestTime {
 		return true, nil
 	}

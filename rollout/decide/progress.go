@@ -180,10 +180,8 @@ func (d *decider) inheritWait() {
 	case WaitObstacle, WaitStable, WaitPods, WaitStuck, WaitRemoval, WaitWorkload:
 		// A new process gets a verdict and fences the Services before it looks at the pods.
 		d.isInherited = lacksVerdict && d.needsVerdictOnPods() || takesOverWith(EffectPin)
-	case WaitMissingData:
+	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict || takesOverWith(EffectPin) // A step without traffic has its Services pinned.
-	case WaitTimedOut, WaitShare:
-		d.isInherited = lacksVerdict
 	default:
 	}
 	if d.isInherited = d.isInherited || old.Wait.Reason != "" && takesOverWith(EffectFencePod); d.isInherited {

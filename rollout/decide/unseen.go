@@ -14,8 +14,8 @@ import (
 // the canary back. It then stops serving, like one that looks harmful, but needs no decision: the step starts over
 // when its samples arrive.
 
-// A canary that can have samples only while it serves gets further tries. The pause between them grows with the age
-// of the release, from shortestUnseenPause to longestUnseenPause.
+// A canary that can have samples only while it serves, or that loses them again, gets further tries. The pause before
+// each is shortestUnseenPause longer than the last, up to longestUnseenPause.
 const shortestUnseenPause, longestUnseenPause = 10 * time.Minute, time.Hour
 
 // isUnseen reports whether the canary must not serve because Weir cannot see it. The pods of a StatefulSet go on,
@@ -47,7 +47,10 @@ func (d *draft) noticeUnseen() {
 		return
 	}
 
-	d.edit().Release.UnseenSince = gate.Second(d.in.Now)
+	r := &d.edit().Release
+	r.UnseenSince = gate.Second(d.in.Now)
+	r.UnseenCount++
+
 	d.event(EventWarning, "CanaryUnseen", "Hold", fmt.Sprintf("Release %d waits at %s, because Weir cannot see the new version: %s",
 		d.st.Release.Number, d.stepText(), v.Message))
 }
@@ -71,7 +74,8 @@ func (d *draft) awaitSamples() bool {
 	case v == nil, v.Samples == evidence.SamplesMissing:
 		return false // An outage of the source changes no weight.
 	case v.Samples == evidence.SamplesPresent:
-		return true
+		// A canary whose metrics fail under load has them back as soon as it is idle.
+		return d.st.Release.UnseenCount <= 1 || d.awaitTime(d.nextTry())
 	case !d.unseenDeadline().IsZero():
 		return false // Another try would restart the timeout.
 	case v.Samples == evidence.SamplesUnknown, d.servesThroughPods():
@@ -81,12 +85,11 @@ func (d *draft) awaitSamples() bool {
 	}
 }
 
-// nextTry returns when a canary that cannot be scraped while it waits serves again.
+// nextTry returns when the pause of an unseen canary ends.
 func (o *observation) nextTry() time.Time {
 	r := &o.st.Release
-	age := r.UnseenSince.Sub(r.StartTime.Time)
 
-	return r.UnseenSince.Add(min(max(age, shortestUnseenPause), longestUnseenPause))
+	return r.UnseenSince.Add(min(time.Duration(r.UnseenCount)*shortestUnseenPause, longestUnseenPause))
 }
 
 // unseenDeadline returns when onMissingData rolls an unseen canary back, or zero for never.
@@ -119,11 +122,11 @@ func (o *observation) unseenGate() *gate.Gate {
 		return nil
 	}
 
-	outcome := "It gets no traffic until its samples arrive"
+	outcome := "It gets no traffic while nothing could roll it back"
 	if o.servesThroughPods() {
 		outcome = "Weir removes its pods, because they would get work at any weight"
 	}
-	if o.unseenDeadline().IsZero() && o.servesThroughPods() {
+	if o.servesThroughPods() && o.unseenDeadline().IsZero() {
 		outcome += ", and tries again at " + words.Clock(o.nextTry())
 	}
 

@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -68,6 +69,8 @@ func (s *Subject) unproven() []string {
 	isPromoted := end != nil && end.Result == v1alpha1.ResultPromoted
 
 	switch {
+	case slices.ContainsFunc(r.Gates, gate.IsHarm):
+		return nil // A counter may just have shown failures.
 	case r.Blind && (r.Stage.GoesUp() || isPromoted):
 		return []string{fmt.Sprintf("Release %d is unproven: %s. Add a Ratio of the failed ones, from the app's counters or a gateway's.", r.Number, words.Blind)}
 	case isPromoted && s.Analysis.Verdict == v1alpha1.VerdictUnproven:

@@ -2559,6 +2559,11 @@ spec:
                       unprovenSteps counts the steps that continued without a verdict because the canary received too few requests.
                     format: int32
                     type: integer
+                  unseenCount:
+                    description: unseenCount is how often that has happened in this
+                      release.
+                    format: int32
+                    type: integer
                   unseenSince:
                     description: |-
                       unseenSince is when Weir found that the metric source works, but shows nothing of the canary, for example because only the stable pods are scraped. Until that ends, a Deployment's canary gets no traffic.

@@ -3,9 +3,8 @@
 package sight
 
 import (
-	"context"
 	"os"
-	"strings"
+	"os/exec"
 	"testing"
 	"time"
 
@@ -37,16 +36,17 @@ func open(t *testing.T, namespace string) *framework.Fixture {
 	f.LoadGateway(rate)
 	f.Sample(history)
 
-	var printed string
-	f.Eventually("init to find the requests", func(ctx context.Context) (err error) {
-		printed, _, err = f.CLI(ctx, framework.Admin, "init", framework.Name, "--prometheus", f.PrometheusURL)
-		if err != nil {
-			return err
-		}
-		return framework.Expect(strings.Contains(printed, "type: Ratio"), "init printed %s", printed)
-	})
+	weir, err := framework.Binary("weir")
+	f.Must(err)
 
-	f.ApplyYAML(printed)
+	// Only standard output goes to kubectl.
+	command := exec.CommandContext(t.Context(), weir, "init", framework.Name, "--namespace", namespace, "--prometheus", f.PrometheusURL) //nolint:gosec // the binary under test
+	command.Env = append(os.Environ(), "KUBECONFIG="+f.Kubeconfig(framework.Admin))
+	command.Stderr = t.Output()
+	printed, err := command.Output()
+	f.Must(err)
+
+	f.ApplyYAML(string(printed))
 	f.Await("the stable version", framework.InState(v1alpha1.ReasonStable))
 
 	return f

@@ -2,6 +2,7 @@ package feed
 
 import (
 	"context"
+	"net"
 	"slices"
 
 	"github.com/weir-dev/weir/metrics"
@@ -12,7 +13,7 @@ import (
 type Targets struct {
 	// Successes is the highest number of successful scrapes of one target.
 	Successes int
-	// FailingJob names a job that finds the pods, but can scrape none of them. HasFailingJob is true if there is one.
+	// FailingJob names a job that finds a port of the pods, but can scrape it in none. HasFailingJob is true if there is one.
 	FailingJob    string
 	HasFailingJob bool
 	// IsByService is true if the source finds the pods through a Service, as a ServiceMonitor does.
@@ -35,7 +36,7 @@ func (e *Evidence) RecentTargets(of tally.Version) (Targets, error) {
 
 func targetsOf(up []metrics.Series) Targets {
 	var t Targets
-	scraped := map[string]bool{}
+	scraped := map[endpoint]bool{}
 	for _, series := range up {
 		successes := 0
 		for _, sample := range series.Samples {
@@ -46,11 +47,11 @@ func targetsOf(up []metrics.Series) Targets {
 
 		t.Successes = max(t.Successes, successes)
 		if successes > 0 {
-			scraped[series.Labels["job"]] = true
+			scraped[endpointOf(series)] = true
 		}
 	}
 
-	failing := slices.IndexFunc(up, func(s metrics.Series) bool { return !scraped[s.Labels["job"]] })
+	failing := slices.IndexFunc(up, func(s metrics.Series) bool { return !scraped[endpointOf(s)] })
 	if failing >= 0 {
 		t.FailingJob = up[failing].Labels["job"]
 		t.HasFailingJob = true
@@ -59,6 +60,15 @@ func targetsOf(up []metrics.Series) Targets {
 	t.IsByService = slices.ContainsFunc(up, namesService)
 
 	return t
+}
+
+// endpoint identifies the same target in all pods of a version. One job may scrape an app and its sidecar.
+type endpoint struct{ job, port string }
+
+func endpointOf(up metrics.Series) endpoint {
+	_, port, _ := net.SplitHostPort(up.Labels["instance"]) // Without a port, the job has to do.
+
+	return endpoint{job: up.Labels["job"], port: port}
 }
 
 // namesService reports whether a target has the label in which Prometheus Operator, or one of Prometheus' sample

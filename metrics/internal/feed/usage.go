@@ -137,6 +137,7 @@ func (s *usageSearch) readNext(ctx context.Context, start time.Time, read readPe
 		s.searched = UsageTime // The source will never answer this, so its past ends here.
 		return nil
 	case err != nil:
+		s.length = max(firstPeriod, length/growth) // The query may have timed out.
 		return err
 	}
 
@@ -190,7 +191,7 @@ func (e *Evidence) Jobs(config counters.Config, of tally.Version, from, to time.
 		defer entry.mutex.Unlock()
 
 		isRecent := last.from.Equal(from) && to.Sub(last.to).Abs() < counters.Interval
-		hasEnough := of == tally.Canary && last.jobs >= evidence.MinUsers
+		hasEnough := of == tally.Canary && last.jobs >= evidence.MinUsers && !to.Before(last.to)
 		if isRecent || hasEnough {
 			return last.jobs, nil
 		}
