@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 )
@@ -45,7 +44,7 @@ func TestCallersBesideTheRoute(t *testing.T) {
 						own := rate * routed * fractionOf(weight)
 						series := append(counterAndHistogram(stablePair, rate, rate-own), counterAndHistogram(canaryPair, 0, own)...)
 						eachVerdict(t, series, metric, func(r *metrics.Request) { r.Weight = weight }, func(age time.Duration, v metrics.Verdict) {
-							awaitsFirstRequest := age < evidence.FirstRequestTime && own*(age.Seconds()-15) < 1
+							awaitsFirstRequest := own*(age.Seconds()-15) < 1
 							if v.Doubt != "" || v.IsIdle() && !awaitsFirstRequest {
 								t.Fatalf("after %s: got %s %q", age, v.Reason, v.Message)
 							}

@@ -47,9 +47,9 @@ func TestQueriesOfLongRelease(t *testing.T) {
 		most   int
 	}{
 		"Usual":   {reason: "an evaluation reads only new samples", canary: timed(fast, steady("canary-1", 0, 1, 0)), most: 2},
-		"Idle":    {reason: "an evaluation of an idle canary reads only new samples", canary: timed(fast, idle("canary-1")), most: 3},
+		"Idle":    {reason: "an evaluation of an idle canary reads only new samples, and at times its targets", canary: timed(fast, idle("canary-1")), most: 4},
 		"NewPod":  {reason: "a new pod has no history to read", canary: withPods(timed(fast, steady("canary-1", 0, 1, 0)), newcomer), most: 16},
-		"Nothing": {reason: "a pod without the histogram has no history to read", canary: []pod{steady("canary-1", 0, 1, 0)}, most: 3},
+		"Nothing": {reason: "a pod without the histogram has no history to read", canary: []pod{steady("canary-1", 0, 1, 0)}, most: 4},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -88,6 +88,9 @@ func TestCondition(t *testing.T) {
 			if !got.MissingSince.Equal(tc.since) {
 				t.Errorf("%s: data missing since %s, want %s", tc.reason, got.MissingSince, tc.since)
 			}
+			if f.queries[len(f.queries)-1] == "up" { // The last one checks that the canary is scraped.
+				f.queries = f.queries[:len(f.queries)-1]
+			}
 			if len(f.queries) > 1 && tc.wantReason != string(metrics.NoSeries) || len(f.queries) > 0 && f.queries[0] != `p99{pod=~"canary-1"}` {
 				t.Errorf("%s: asked %q", tc.reason, f.queries)
 			}

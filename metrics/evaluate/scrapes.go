@@ -39,6 +39,12 @@ func (e *evaluation) withSamples(metric v1alpha1.Metric, o outcome) outcome {
 		return o
 	}
 
+	// Counters keep a step with traffic from ending until they have been compared, or are known to be missing.
+	isWarmingUp := o.reason == ReasonNotSeenYet || o.reason == evidence.ReasonMeasuring
+	if metric.Type == v1alpha1.MetricCounters && isWarmingUp && !r.IsUnexposed {
+		return o
+	}
+
 	return e.orNoData(e.compareScrapes(o))
 }
 
@@ -147,7 +153,13 @@ func (e *evaluation) unscraped(o outcome, canary feed.Targets) outcome {
 		message = fmt.Sprintf("the source's job %q cannot scrape the canary's pods, unlike the stable ones: check that they still serve their metrics", canary.FailingJob)
 	}
 
+	if o.reason == string(metrics.NoSeries) && o.counted.requests != nil {
+		message = o.message // It names the targets, or a label that they lack.
+	}
+
 	missing := e.noData(metrics.NoSeries, message, time.Time{})
+	missing.notices = o.notices
+	missing.wait = o.wait
 	missing.newest = o.newest
 	missing.missingSince = o.missingSince
 	missing.samples = evidence.SamplesUnseen

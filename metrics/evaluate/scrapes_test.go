@@ -95,8 +95,8 @@ func TestSamples(t *testing.T) {
 		"a scraped canary":       {metric: errorRate(""), seconds: 60, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesPresent},
 		"one without traffic":    {metric: errorRate(""), seconds: 60, edit: unexposed, want: evidence.SamplesPresent},
 		"a new canary":           {metric: errorRate(""), seconds: 60, edit: noTarget, want: evidence.SamplesMissing},
-		"no target":              {metric: errorRate(""), seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "not among its targets"},
-		"a gauge":                {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesUnseen},
+		"no target":              {metric: errorRate(""), seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "no target"},
+		"a gauge":                {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "not among its targets"},
 		"a default value":        {metric: latency(), seconds: 200, edit: noTarget, want: evidence.SamplesUnseen},
 		"an advisory metric":     {metric: advisory, seconds: 121, edit: noTarget, want: evidence.SamplesUnknown},
 		"a counter that is gone": {metric: renamed, seconds: 121, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesUnseen},
@@ -105,7 +105,7 @@ func TestSamples(t *testing.T) {
 			edit: func(_ *targets, r *metrics.Request) { r.Templates = append(r.Templates, template(errorRate(""))) },
 		},
 		"failing scrapes": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" cannot scrape`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: "up is 0",
 			edit: func(s *targets, _ *metrics.Request) { s.pods[1].down = true },
 		},
 		"failing scrapes beside a proxy": {

@@ -179,7 +179,7 @@ func (d *decider) inheritWait() {
 		d.isInherited = len(d.effects) > 0 && !d.in.Memory.hasSucceeded && d.waiting.Reason != WaitWrite
 	case WaitObstacle, WaitStable, WaitPods, WaitStuck, WaitRemoval, WaitWorkload:
 		// A new process gets a verdict and fences the Services before it looks at the pods.
-		d.isInherited = lacksVerdict && d.needsVerdictOnPods() || takesOverWith(EffectPin)
+		d.isInherited = lacksVerdict || takesOverWith(EffectPin)
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict || takesOverWith(EffectPin) // A step without traffic has its Services pinned.
 	default:

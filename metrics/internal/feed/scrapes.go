@@ -2,8 +2,10 @@ package feed
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/tally"
@@ -18,19 +20,30 @@ type Targets struct {
 	HasFailingJob bool
 	// IsByService is true if the source finds the pods through a Service, as a ServiceMonitor does.
 	IsByService bool
+	// newest is the time of the latest successful scrape.
+	newest time.Time
 }
 
 // RecentTargets returns the scrapes of a version's pods in the last tally.Grace.
 func (e *Evidence) RecentTargets(of tally.Version) (Targets, error) {
 	return get(e, [2]any{"targets", of}, func(ctx context.Context) (Targets, error) {
 		r := &e.request
+		last, entry := lock[Targets](e, fmt.Sprint(of))
+		defer entry.mutex.Unlock()
+
+		// Another query could only confirm that the canary has been scraped lately.
+		isHealthy := last.Successes > 1 && !last.HasFailingJob
+		if of == tally.Canary && isHealthy && r.Now.Sub(last.newest).Abs() < tally.Grace {
+			return *last, nil
+		}
 
 		// Before the start, a pod of the same name may have run another version.
 		from := tally.Later(r.Now.Add(-tally.Grace), r.Start)
 
 		up, err := e.source.Counters(ctx, "up", ownersOf(r.pods(of), MaxPods), from, r.Now)
+		*last = targetsOf(up)
 
-		return targetsOf(up), err
+		return *last, err
 	})
 }
 
@@ -42,6 +55,7 @@ func targetsOf(up []metrics.Series) Targets {
 		for _, sample := range series.Samples {
 			if sample.Value == 1 {
 				successes++
+				t.newest = tally.Later(t.newest, sample.Time)
 			}
 		}
 

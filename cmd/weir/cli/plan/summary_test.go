@@ -94,6 +94,7 @@ func TestWarmUpStepLastsTwoScrapes(t *testing.T) {
 func TestQuietServices(t *testing.T) {
 	lasts := func(perMinute float64) time.Duration {
 		r := rollout(func(s *v1alpha1.RolloutSpec) {
+			s.WorkloadRef.Name = "web"
 			s.Steps = []v1alpha1.Step{{Weight: new(intstr.FromInt32(50))}, {Weight: new(intstr.FromInt32(100)), Gates: &v1alpha1.Gates{Hold: "5m"}}}
 		})
 		templates := []metrics.Template{{Spec: v1alpha1.AnalysisTemplateSpec{Metrics: []v1alpha1.Metric{errorRate("")}}}}
