@@ -69,6 +69,15 @@ func randomFixture(random *rand.Rand, length float64) fixture {
 	return f
 }
 
+// listOlderPods puts the pods that are older than the release into every request.
+func (f *fixture) listOlderPods() {
+	for i, p := range f.pods {
+		if p.born < 0 {
+			f.pods[i].listed = p.born
+		}
+	}
+}
+
 // TestCacheDoesNotChangeVerdict checks that an Evaluator with a warm cache always reaches the same verdict
 // as a new Evaluator.
 func TestCacheDoesNotChangeVerdict(t *testing.T) {
@@ -78,12 +87,21 @@ func TestCacheDoesNotChangeVerdict(t *testing.T) {
 	// Thresholds are chosen once, from the pods that are listed then. Beyond the last, a percentile has only a bound.
 	beyondLast := cmp.FilterPath(func(p cmp.Path) bool { return strings.HasSuffix(p.Last().String(), "P95") },
 		cmp.Comparer(func(a, b string) bool { return a == b || strings.HasPrefix(a, ">") != strings.HasPrefix(b, ">") }))
+	fineSlowness := slowness()
+	fineSlowness.Latency.Tolerance = &v1alpha1.Tolerance{Absolute: "10us"}
+
+	const mixedSeeds = 70
 	seen := map[string]int{}
-	for seed := range uint64(70) {
+	for seed := range uint64(mixedSeeds + 10) {
 		random := rand.New(rand.NewPCG(seed, 4))
 		length := []float64{600, 3000, 8000}[random.IntN(3)]
 		f := randomFixture(random, length)
-		metric := []v1alpha1.Metric{errorRate("1%"), errorRate(""), errorRate("5%"), slowness(), crashes(), inUse()}[random.IntN(6)]
+		metric := []v1alpha1.Metric{errorRate("1%"), errorRate(""), errorRate("5%"), fineSlowness, crashes(), inUse()}[random.IntN(6)]
+		if seed >= mixedSeeds {
+			// What the default tolerance allows is also read once, so both Evaluators need the same pods for it.
+			metric = slowness()
+			f.listOlderPods()
+		}
 		if metric.Ratio != nil && random.IntN(2) == 0 {
 			metric.Ratio.Bad = "failures_total" // This needs two queries.
 		}

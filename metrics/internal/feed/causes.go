@@ -44,8 +44,7 @@ func (e *Evidence) WhyUnseen() string {
 		if why, isSure, _ := e.lookup().Unlabeled(ctx, selectors[0]); isSure { // It only improves a message.
 			return why
 		}
-		why, _ := e.lookup(tally.Canary).ExplainUnscraped(ctx)
-		return why
+		return ""
 	})
 }
 
