@@ -98,7 +98,7 @@ func (a *analysis) verdict() metrics.Verdict {
 		v.Samples = evidence.SamplesUnseen
 	}
 	v.MissingUsers = a.lackedUsers
-	v.IsBlind = !hasMetric(a.request.Templates, metrics.ShowsFailures)
+	v.IsBlind = !hasMetric(a.request.Templates, a.seesFailures)
 	for _, m := range a.byUrgency { // Metrics may count the same events.
 		v.Handled = cmp.Or(v.Handled, m.outcome.handled)
 	}

@@ -188,3 +188,11 @@ func (a *analysis) lacksAllRequests() bool {
 
 	return lacksAll
 }
+
+// seesFailures reports whether a metric would show that the canary's requests fail. A Ratio of the pods' own counters
+// would not, once a person has accepted that they count nothing.
+func (a *analysis) seesFailures(m v1alpha1.Metric) bool {
+	isSilent := m.Ratio != nil && readsPods(m) && a.request.Accepted.CoversIdle()
+
+	return metrics.ShowsFailures(m) && !isSilent
+}

@@ -212,18 +212,22 @@ func TestBlindAnalysis(t *testing.T) {
 	slow := v1alpha1.Metric{Name: "slow", Type: v1alpha1.MetricLatency, Latency: &v1alpha1.LatencyMetric{Histogram: "request_seconds"}}
 
 	for name, tc := range map[string]struct {
-		metric v1alpha1.Metric
-		want   bool
+		metric   v1alpha1.Metric
+		accepted []v1alpha1.Finding
+		want     bool
 	}{
-		"errors":          {metric: errorRate("")},
-		"a guardrail":     {metric: withRole(errorRate(""), v1alpha1.RoleGuardrail)},
-		"advisory errors": {metric: withRole(errorRate(""), v1alpha1.RoleAdvisory), want: true},
-		"latency":         {metric: slow, want: true},
-		"counters":        {metric: v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}, want: true},
+		"errors":            {metric: errorRate("")},
+		"a guardrail":       {metric: withRole(errorRate(""), v1alpha1.RoleGuardrail)},
+		"advisory errors":   {metric: withRole(errorRate(""), v1alpha1.RoleAdvisory), want: true},
+		"a renamed counter": {metric: errorRate(""), accepted: []v1alpha1.Finding{{Type: v1alpha1.FindingUncounted, Percent: 100}}, want: true},
+		"latency":           {metric: slow, want: true},
+		"counters":          {metric: v1alpha1.Metric{Name: "counters", Type: v1alpha1.MetricCounters}, want: true},
 	} {
 		f := &fixture{scrape: 15, pods: []pod{steady("s1", -500, 2, 0), steady("c1", 0, 2, 0)}}
+		request := f.request(300, template(tc.metric))
+		request.Accepted = tc.accepted
 
-		v, err := f.evaluator().Evaluate(t.Context(), f.request(300, template(tc.metric)))
+		v, err := f.evaluator().Evaluate(t.Context(), request)
 		if err != nil || v.IsBlind != tc.want {
 			t.Errorf("%s: got blind %t and the error %v, want %t", name, v.IsBlind, err, tc.want)
 		}

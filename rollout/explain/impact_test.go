@@ -21,6 +21,7 @@ func TestImpactOfStates(t *testing.T) {
 	}{
 		"Pass":        {func(*v1alpha1.Rollout) {}, "No sign"},
 		"EarlierPass": {func(r *v1alpha1.Rollout) { r.Status.Analysis.WindowEnd = &metav1.Time{Time: noon.Add(-time.Hour)} }, "Unknown"},
+		"Blind":       {func(r *v1alpha1.Rollout) { r.Status.Release.Blind = true }, "Unknown: a new version may serve them, and no metric shows"},
 		"Preview":     {noShare, "Not affected"},
 		"Unconfirmed": {func(r *v1alpha1.Rollout) { r.Status.Exposure.Configured = "0%" }, "No sign"},
 		"CrashingWorker": {func(r *v1alpha1.Rollout) {
