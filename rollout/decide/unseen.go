@@ -122,12 +122,12 @@ func (o *observation) unseenGate() *gate.Gate {
 		return nil
 	}
 
-	outcome := "It gets no traffic while nothing could roll it back"
+	outcome := "it gets no traffic while nothing could roll it back"
 	if o.servesThroughPods() {
-		outcome = "Weir removes its pods, because they would get work at any weight"
+		outcome = "it loses its pods, because they would get work at any weight"
 	}
 	if o.servesThroughPods() && o.unseenDeadline().IsZero() {
-		outcome += ", and tries again at " + words.Clock(o.nextTry())
+		outcome += ", until Weir tries again at " + words.Clock(o.nextTry())
 	}
 
 	return gate.UnseenGate(outcome, "Fix its scrapes or the AnalysisTemplate, or push another version")

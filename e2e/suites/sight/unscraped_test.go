@@ -39,9 +39,9 @@ func isShielded(r *v1alpha1.Rollout) bool {
 func TestUnscrapedVersion(t *testing.T) {
 	t.Parallel()
 
-	for name, tc := range map[string]struct{ annotation, broken, fixed string }{
-		"no-target":      {annotation: "prometheus.io/scrape", broken: "false", fixed: "true"},
-		"failing-scrape": {annotation: "prometheus.io/path", broken: "/healthz", fixed: "/metrics"},
+	for name, tc := range map[string]struct{ annotation, broken, fixed, cause string }{
+		"no-target":      {annotation: "prometheus.io/scrape", broken: "false", fixed: "true", cause: "not among its targets"},
+		"failing-scrape": {annotation: "prometheus.io/path", broken: "/healthz", fixed: "/metrics", cause: `job "pods" cannot scrape`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -57,7 +57,7 @@ func TestUnscrapedVersion(t *testing.T) {
 			}
 			t.Logf("the canary lost its traffic after %s", time.Since(exposed.Time))
 
-			f.AwaitEvent("CanaryUnseen", "scrapes the stable pods")
+			f.AwaitEvent("CanaryUnseen", tc.cause)
 			f.Await("a call for people", framework.InState(v1alpha1.ReasonHeld))
 			quiet := time.Now()
 			f.Consistently("the canary has no traffic", time.Minute, isShielded)
