@@ -40,39 +40,45 @@ func (e *Evidence) WhyUnseen() string {
 	if len(selectors) == 0 {
 		return ""
 	}
-	return e.explain("unseen "+selectors[0].String(), func(ctx context.Context) string {
+	return e.explain("unseen "+selectors[0].String(), func(ctx context.Context) (string, error) {
 		if why, isSure, _ := e.lookup().Unlabeled(ctx, selectors[0]); isSure { // It only improves a message.
-			return why
+			return why, nil
 		}
-		return ""
+		return e.lookup(tally.Canary).ExplainUnscraped(ctx)
 	})
 }
 
 // Successor returns the name under which the canary counts the total events instead, or "".
 func (e *Evidence) Successor() string {
-	return e.explain("successor "+e.measure.Total[0].String(), func(ctx context.Context) string {
+	return e.explain("successor "+e.measure.Total[0].String(), func(ctx context.Context) (string, error) {
 		// After an error, the canary still counts too little, which stops it too.
-		name, _ := diagnose.FindSuccessor(ctx, e.lookup(tally.Canary), e.lookup(tally.Stable), e.measure)
-		return name
+		return diagnose.FindSuccessor(ctx, e.lookup(tally.Canary), e.lookup(tally.Stable), e.measure)
 	})
 }
 
 // WhyNoValue explains why a query has no value at a point, or returns "".
 func (e *Evidence) WhyNoValue(query string, point metrics.QueryRange) string {
-	return e.explain("no value "+query, func(ctx context.Context) string {
-		return e.lookup(tally.Stable, tally.Canary).ExplainNoValue(ctx, query, point)
+	return e.explain("no value "+query, func(ctx context.Context) (string, error) {
+		return e.lookup(tally.Stable, tally.Canary).ExplainNoValue(ctx, query, point), nil
 	})
 }
 
-// explain returns the result of find, which it calls at most once per diagnosisInterval.
-func (e *Evidence) explain(key string, find func(context.Context) string) string {
+// explain returns the result of find, which it calls at most once per diagnosisInterval while the source is up.
+func (e *Evidence) explain(key string, find func(context.Context) (string, error)) string {
 	why, _ := get(e, key, func(ctx context.Context) (string, error) { // The message is complete without it.
 		last, entry := lock[search](e, key)
 		defer entry.mutex.Unlock()
-		if last.isDue(e.request.Now) {
-			*last = search{why: find(ctx), at: e.request.Now}
+		if !last.isDue(e.request.Now) {
+			return last.why, nil
 		}
-		return last.why, nil
+
+		why, err := find(ctx)
+		if failure, ok := errors.AsType[*metrics.Error](err); ok && failure.Failure == metrics.SourceUnavailable {
+			return last.why, nil
+		}
+
+		*last = search{why: why, at: e.request.Now}
+		return why, nil
 	})
 	return why
 }
