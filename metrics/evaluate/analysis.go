@@ -129,6 +129,7 @@ func (m *analyzedMetric) judge() outcome {
 func (e *evaluation) judgeMetric(template metrics.Template, metric v1alpha1.Metric) outcome {
 	o := e.metric(template, metric)
 	o = e.withSamples(metric, o)
+	o = e.excuseRenamed(o)
 
 	return e.excuseWorse(o)
 }

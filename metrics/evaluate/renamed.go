@@ -1,6 +1,8 @@
 package evaluate
 
 import (
+	"slices"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics/internal/diagnose"
 	"github.com/weir-dev/weir/metrics/judge"
@@ -35,4 +37,19 @@ func (e *evaluation) findRename(m measure, canary, stable tally.Counted) (f find
 			{Type: v1alpha1.FindingUncounted, Metric: e.name, Percent: 100},
 		},
 	}}, true
+}
+
+// excuseRenamed returns o without the need for a pass, if a person has accepted a rename and the canary lacks the
+// metric's series. No wait would bring them back.
+func (e *evaluation) excuseRenamed(o outcome) outcome {
+	isRenamed := slices.ContainsFunc(e.request.Accepted, func(f v1alpha1.Finding) bool { return f.Type == v1alpha1.FindingRenamed })
+	isSilent := o.counted.requests != nil && !o.counted.hasCanary
+	if !isRenamed || !isSilent || o.step != v1alpha1.VerdictInconclusive {
+		return o
+	}
+
+	o = o.undecided("not judged, because the new version has renamed it: update the template after the promotion")
+	o.needsNoPass = e.request.Now.Sub(e.stepStart()) >= 2*minStepAge
+
+	return o
 }

@@ -51,8 +51,14 @@ func TestRenamedSeries(t *testing.T) {
 				r.Accepted = held.Findings
 			}
 			eachVerdict(t, series, tc.metric, accept, func(age time.Duration, v metrics.Verdict) {
-				if v.Doubt != "" || v.Wait.For != "" || v.Step == pass || v.IsIdle() && age >= minStepAge {
+				if v.Doubt != "" || v.Wait.For != "" || v.Value == pass || v.IsIdle() && age >= minStepAge {
 					t.Fatalf("%s after the acceptance: got %s %q and a wait for %q", age, v.Reason, v.Message, v.Wait.For)
+				}
+
+				// Requests under the old name will never come, so the step must not wait for them.
+				mayEnd := tc.want != "" && age >= 2*minStepAge
+				if (v.Step == pass) != mayEnd || mayEnd && !v.IsBlind {
+					t.Fatalf("%s after the acceptance: the step has %s, blind %t; want it to end blind: %t", age, v.Step, v.IsBlind, mayEnd)
 				}
 			})
 		})

@@ -72,7 +72,7 @@ func (s *Subject) unproven() []string {
 	case slices.ContainsFunc(r.Gates, gate.IsHarm):
 		return nil // A counter may just have shown failures.
 	case r.Blind && (r.Stage.GoesUp() || isPromoted):
-		return []string{fmt.Sprintf("Release %d is unproven: %s. Add a Ratio of the failed ones, from the app's counters or a gateway's.", r.Number, words.Blind)}
+		return []string{fmt.Sprintf("Release %d is unproven: %s. Its template needs a Ratio of the failed ones, by the names that this version or a gateway exports.", r.Number, words.Blind)}
 	case isPromoted && s.Analysis.Verdict == v1alpha1.VerdictUnproven:
 		return []string{fmt.Sprintf("Release %d is unproven: it had too few requests or pods for a verdict.", r.Number)}
 	default:

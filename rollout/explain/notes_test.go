@@ -39,7 +39,7 @@ func TestUserFacingText(t *testing.T) {
 		"ByHand": {change: rolledBack(""), want: []string{"abort pay -n shop --revert --release 7 --uid u'", "retry pay -n shop --release 7 --uid u'"}},
 		"ArgoCD": {change: rolledBack(v1alpha1.ToolArgoCD), want: []string{"revert the change in Git: Argo CD"}, not: "--revert"},
 		"Helm":   {change: rolledBack(v1alpha1.ToolHelm), want: []string{"helm rollback"}, not: "--revert"},
-		"Blind":  {change: func(r *v1alpha1.Rollout) { r.Status.Release.Blind = true }, want: []string{"Release 7 is unproven: no metric shows", "Add a Ratio"}},
+		"Blind":  {change: func(r *v1alpha1.Rollout) { r.Status.Release.Blind = true }, want: []string{"Release 7 is unproven: no metric shows", "needs a Ratio"}},
 		"Unproven": {
 			change: func(r *v1alpha1.Rollout) {
 				ended(r, v1alpha1.StageIdle, v1alpha1.ReasonStable, v1alpha1.HistoryEntry{Number: 7, Result: v1alpha1.ResultPromoted})
