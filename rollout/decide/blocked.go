@@ -72,7 +72,7 @@ func (d *description) describeFault(r *report) {
 	case d.onlyPodNote() != "":
 		r.remedy = "Scale the workload to 2 or more replicas"
 		r.offer(d.onlyPodNote())
-	case reason == WaitMissingData && d.isUnseen(): // The wait names its own cause and remedy.
+	case reason == WaitMissingData: // The wait names its own cause and remedy.
 	case d.isStalled():
 		if r.add("Weir sees no progress"); d.stage.GoesUp() && d.progress().key.reason == WaitWorkload {
 			r.add(blameless)

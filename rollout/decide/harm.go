@@ -208,7 +208,7 @@ func (d *description) describeHarm(r *report) {
 	case d.stateful:
 		r.add("Its pods keep serving")
 	case !d.shielded:
-		r.add("Without a route, Weir removes the canary's pods while stable can serve")
+		r.add("Weir removes its pods, because no route can keep work away from them")
 	case !d.st.Record.Lowered || d.fallback() == fallbackCanary:
 		r.add("It may have traffic only until stable has a pod again")
 	case d.sharedCallers:

@@ -44,13 +44,14 @@ func (s *Step) awaitUsers(out *Standing, g *Gate, before *v1alpha1.GateStatus) {
 		return
 	}
 
-	served := fmt.Sprintf("%d of %d requests or jobs", evidence.MinUsers-s.Verdict.MissingUsers, evidence.MinUsers)
+	// Users who have just returned do not count yet, so the canary may have served more.
+	judged := fmt.Sprintf("Weir has judged %d of %d requests or jobs", evidence.MinUsers-s.Verdict.MissingUsers, evidence.MinUsers)
 	g.Reason = v1alpha1.GateNoUsers
-	g.Message = "waits for users: the new version has served " + served
+	g.Message = "waits for users: " + judged
 	g.Wait = Wait{
 		Reason:  WaitAnalysis,
-		Message: "users: the new version has served " + served,
-		Cause:   "it has served " + served + ", and the release continues by itself when more come",
+		Message: "users: " + judged,
+		Cause:   judged + ", and continues by itself a few minutes after they come",
 	}
 }
 
