@@ -60,10 +60,7 @@ func (e *evaluation) comparisonOutcome(c comparison, i experiment, canary, stabl
 		o.reason, o.message = e.tooFew(c, step.canary, canary)
 	case i.lacksPast && (!e.isStepNew() || c.Kind().IsSevere(step.canary, e.alpha)):
 		seen = step
-		o.setWithoutPast(c, step.canary, e.alpha)
-		if e.failsMostRequests(c, step.canary) {
-			o.step, o.reason, o.mayBeChance = v1alpha1.VerdictFail, ReasonWorseThanBefore, false
-		}
+		o = e.withoutPast(o, c, step.canary)
 	case step.stable.Total == 0 && !e.isStepNew():
 		o.step, o.reason = v1alpha1.VerdictInconclusive, ReasonNoControl
 		o.message = "the stable version has counted nothing in this step, so there is nothing to compare with"
@@ -113,6 +110,16 @@ func (o *outcome) setWithoutPast(c comparison, canary judge.Counts, alpha float6
 		o.excess, o.mayBeChance = canary.Bad/canary.Total, true
 		o.message = c.sideText(canary, " bad") + ", and " + o.message
 	}
+}
+
+// withoutPast returns the outcome of a canary that has all traffic and nothing to be compared with.
+func (e *evaluation) withoutPast(o outcome, c comparison, canary judge.Counts) outcome {
+	o.setWithoutPast(c, canary, e.alpha)
+	if e.failsMostRequests(c, canary) {
+		o.step, o.reason, o.mayBeChance = v1alpha1.VerdictFail, ReasonWorseThanBefore, false
+	}
+
+	return o
 }
 
 // failsMostRequests reports whether a canary has failed over half of its requests for a while. That is no service's

@@ -152,13 +152,19 @@ func (d *draft) ending() ending {
 	if d.isUnseenTooLong() {
 		return ending{cause: v1alpha1.CauseFailed, live: true, message: "the new version had no samples within the timeout of the analysis, and onMissingData is Rollback"}
 	}
-	if d.mustStartOver() {
+	return d.endingOfEdit()
+}
+
+// endingOfEdit returns why an edit of the Rollout makes the version start over, if it does.
+func (d *draft) endingOfEdit() ending {
+	switch {
+	case d.mustStartOver():
 		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "spec.traffic has changed, so the version starts over"}
-	}
-	if d.hasNewStepsAfterSkew() {
+	case d.hasNewStepsAfterSkew():
 		return ending{cause: v1alpha1.CauseSuperseded, live: true, message: "the steps have changed, so the version starts over"}
+	default:
+		return ending{}
 	}
-	return ending{}
 }
 
 // endingOfAdoption returns why a revision that the workload has not adopted yet must be released again, if it must.

@@ -40,7 +40,7 @@ func open(t *testing.T, namespace string) *framework.Fixture {
 	f.Must(err)
 
 	// Only standard output goes to kubectl.
-	command := exec.CommandContext(t.Context(), weir, "init", framework.Name, "--namespace", namespace, "--prometheus", f.PrometheusURL) //nolint:gosec // the binary under test
+	command := exec.CommandContext(t.Context(), weir, "init", framework.Name, "--namespace", namespace, "--prometheus", f.PrometheusURL)
 	command.Env = append(os.Environ(), "KUBECONFIG="+f.Kubeconfig(framework.Admin))
 	command.Stderr = t.Output()
 	printed, err := command.Output()
