@@ -32,7 +32,7 @@ func TestCounters(t *testing.T) {
 	}
 	out := g.Weir(0, framework.Admin, "why", framework.Name)
 	t.Log(out)
-	for _, want := range []string{"looks harmful", `result="failure"}`, "0 on stable", "removes the canary's pods"} {
+	for _, want := range []string{"looks harmful", `result="failure"}`, "0 on stable", "removes its pods"} {
 		if !strings.Contains(strings.Join(strings.Fields(out), " "), want) {
 			t.Errorf("why does not say %q", want)
 		}
