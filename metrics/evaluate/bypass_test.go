@@ -76,6 +76,18 @@ func TestLostRequestsAreNoBypass(t *testing.T) {
 	}
 }
 
+// A short past cannot prove that the sum has fallen. A canary that counts nothing must still lose its traffic soon.
+func TestSilentCanaryOfYoungService(t *testing.T) {
+	stable := stableFrom("/items", "200", 2.3, 1.8)
+	stable.born = -300
+
+	eachVerdict(t, []exported{stable}, httpErrors(), func(r *metrics.Request) { r.Weight = 2500 }, func(age time.Duration, v metrics.Verdict) {
+		if age >= silentTime && v.Doubt == "" {
+			t.Fatalf("after %s: got %s %q, want a doubt", age, v.Reason, v.Message)
+		}
+	})
+}
+
 func TestAcceptedShortfallCausesNoWait(t *testing.T) {
 	for _, rate := range []float64{0, 3} {
 		series := []exported{stableFrom("/items", "200", 10, 5), answers(canaryPair, "/items", "200", rate)}

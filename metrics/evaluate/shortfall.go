@@ -240,7 +240,12 @@ func (e *evaluation) isEvident(a answerCounts, class answerClass, t shortfall.Te
 
 	// Callers that bypass the route explain neither a falling sum, nor that the canary gets no requests at all.
 	work := evidence.Work{Canary: t.Canary, Total: t.Canary + a.stableScale*t.Stable}
-	return lost.evidence+t.Below(work.LeastDue(fractionOf(e.request.Weight))/a.canaryScale) > likely
+	againstBypass := lost.evidence + t.Below(work.LeastDue(fractionOf(e.request.Weight))/a.canaryScale)
+	if t.Canary < 1 {
+		return againstBypass > probable // It may be failing every request, and nothing else would show that.
+	}
+
+	return againstBypass > likely
 }
 
 // policy reports whether a shortfall may hold the release, and the evidence of a loss that it needs when the step
