@@ -182,6 +182,9 @@ func (d *decider) inheritWait() {
 		d.isInherited = lacksVerdict || takesOverWith(EffectPin)
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict || takesOverWith(EffectPin) // A step without traffic has its Services pinned.
+	case WaitPredecessor:
+		// In a step, a new process fences the partition before it looks at the gates.
+		d.isInherited = d.stage.GoesUp() && takesOverWith(EffectSetPartition)
 	default:
 	}
 	if d.isInherited = d.isInherited || old.Wait.Reason != "" && takesOverWith(EffectFencePod); d.isInherited {
