@@ -40,8 +40,8 @@ func TestUnscrapedVersion(t *testing.T) {
 	t.Parallel()
 
 	for name, tc := range map[string]struct{ annotation, broken, fixed, cause string }{
-		"no-target":      {annotation: "prometheus.io/scrape", broken: "false", fixed: "true", cause: "not among its targets"},
-		"failing-scrape": {annotation: "prometheus.io/path", broken: "/healthz", fixed: "/metrics", cause: `job "pods" cannot scrape`},
+		"no-target":      {annotation: "prometheus.io/scrape", broken: "false", fixed: "true", cause: "has no target"},
+		"failing-scrape": {annotation: "prometheus.io/path", broken: "/healthz", fixed: "/metrics", cause: "up is 0"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
