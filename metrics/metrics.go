@@ -218,6 +218,12 @@ type Request struct {
 	// The canary then runs behind StableServices and is compared with the hour before StableUntil.
 	// StablePods names the pods of that hour; if it is empty, they are looked up in the source.
 	StableUntil time.Time
+	// IsRevert is true if the canary is a version that users go back to. It then fails only if it fails more
+	// requests than the stable version did last.
+	IsRevert bool
+	// HasStableFailed is true if this release has proven that only the stable version fails, which then sets no
+	// standard for anything but failed requests.
+	HasStableFailed bool
 	// IsPromoted is true if the canary was promoted at Start.
 	IsPromoted bool
 	// UpdatedAfter is set if pods keep their names across versions, and is the last time at which all

@@ -66,6 +66,9 @@ type Verdict struct {
 	Declines []Decline
 	// StableFails names a required metric in which the stable pods clearly fail and the canary does not, or is empty.
 	StableFails string
+	// IsFailing is true if the canary clearly fails many of its latest requests, however the stable version does.
+	// IsStableFailing is the same for a stable version that has traffic.
+	IsFailing, IsStableFailing bool
 	// Notices are the current differences that neither fail nor delay the release.
 	Notices []v1alpha1.Notice
 	// Counters is what later releases should know about this canary. It is nil until its counters have been compared.

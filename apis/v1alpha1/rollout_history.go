@@ -67,7 +67,10 @@ type HistoryEntry struct {
 	// The version's next release stays longer at 100 percent.
 	// +optional
 	Brief bool `json:"brief,omitempty"`
-	// revert is true if the release brought back a version that was stable lately, in one step.
+	// goesBack is true if the release brought back an earlier stable version, or followed a predecessor that did.
+	// +optional
+	GoesBack bool `json:"goesBack,omitempty"`
+	// revert is true if spec.expedite.revertsWithin exempted the release from all gates and Freezes.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
 	// returnedInFreeze is true if the release brought the previous stable version back during a Freeze.

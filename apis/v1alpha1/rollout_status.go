@@ -328,7 +328,11 @@ type ReleaseStatus struct {
 	// counters is set once a metric of type Counters has compared the versions.
 	// +optional
 	Counters *CanaryCounters `json:"counters,omitempty"`
-	// revert is true if this release brings back a version that was stable lately, in one step.
+	// goesBack is true if this release brings back an earlier stable version, or follows a predecessor that does.
+	// Below 100 percent, it waits only for approvals and smoke tests.
+	// +optional
+	GoesBack bool `json:"goesBack,omitempty"`
+	// revert is true if spec.expedite.revertsWithin exempts this release from all gates and Freezes.
 	// +optional
 	Revert bool `json:"revert,omitempty"`
 	// expeditedBy is the user who exempted the release from Freezes, windows, predecessors and the queue.
