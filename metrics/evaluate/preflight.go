@@ -69,10 +69,23 @@ func TryCondition(ctx context.Context, source metrics.Source, template metrics.T
 	return diagnose.TryCondition(ctx, source, template, m, workload, now)
 }
 
-// ExplainUnscraped explains why a source has no samples of the canary's pods in a release, or returns "".
-func ExplainUnscraped(ctx context.Context, source metrics.Source, template metrics.Template, release metrics.Request) (string, error) {
+// ExplainUnscraped explains why a source has no samples of the canary's pods in a release, or returns "". isUnseen is
+// true if the analysis lacks such samples. Otherwise, a port that fails beside one that works may just have no metrics.
+func ExplainUnscraped(ctx context.Context, source metrics.Source, template metrics.Template, release metrics.Request, isUnseen bool) (string, error) {
+	if len(release.CanaryPods) == 0 {
+		return "", nil
+	}
+
 	release.Now = metrics.CompleteUntil(source, release.Now)
-	return diagnose.NewLookup(metrics.ForTemplate(source, template), &release, release.CanaryPods).ExplainUnscraped(ctx)
+	canary, err := diagnose.NewLookup(metrics.ForTemplate(source, template), &release, release.CanaryPods).Targets(ctx, release.Start)
+	if err != nil {
+		return "", err
+	}
+	if !canary.MissesPods() && !isUnseen {
+		return "", nil
+	}
+
+	return canary.Explain(), nil
 }
 
 // ExplainRename explains that the canary of a release has renamed the series of a Ratio or Latency, or returns "".

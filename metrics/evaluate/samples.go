@@ -104,7 +104,8 @@ func (e *evaluation) findIncomplete() (*outcome, error) {
 	}
 	incomplete := e.incompletePods(cover)
 	if incomplete != nil && incomplete.reason == string(metrics.NoSeries) {
-		incomplete.message = cmp.Or(e.evidence.WhyUnseen(), incomplete.message)
+		targets, _ := e.evidence.RecentTargets(tally.Canary) // It only improves the message.
+		incomplete.message = cmp.Or(e.whyUnseen(targets), incomplete.message)
 	}
 	if incomplete != nil || canary.Elsewhere.IsZero() {
 		return incomplete, nil

@@ -1,14 +1,14 @@
 package evaluate
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
-	"github.com/weir-dev/weir/metrics/internal/feed"
+	"github.com/weir-dev/weir/metrics/internal/diagnose"
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
@@ -98,7 +98,7 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 	if err != nil {
 		return o, err
 	}
-	if canary.Successes > 0 && !canary.HasFailingJob {
+	if canary.Successes > 0 && !canary.HasFailingJob() {
 		o.isScraped = canary.Successes > 1
 		o.samples = max(o.samples, evidence.SamplesPresent)
 		return o, nil
@@ -109,17 +109,15 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 		return o, err
 	}
 
-	// With all traffic behind a plain Service, the stable pods may be no targets any more.
-	failsAlone := canary.HasFailingJob && !stable.HasFailingJob
-
 	switch {
-	case canary.Successes > 0 && stable.HasFailingJob:
+	case canary.Successes > 0 && stable.HasFailingJob():
 		// A job that fails for both versions, as for a port without metrics, hides nothing.
 		o.samples = max(o.samples, evidence.SamplesPresent)
 	case e.isFoundOnlyWithTraffic(o, canary, stable):
 		o.samples = evidence.SamplesUnknown
-	case stable.Successes == 0 && !failsAlone:
-		// The source scrapes neither version, so only the metric itself can tell whether it has data.
+	case stable.Successes == 0 && !canary.FailsUnlike(stable):
+		// The source scrapes neither version, so only the metric itself can tell whether it has data. A failing job
+		// still counts, because the stable pods are no targets any more once a plain Service has switched.
 	case stable.Successes == 1, e.inGracePeriod(e.lastGrowth()):
 		// After an outage of the source, it may just not have been the canary's turn yet.
 		o.samples = evidence.SamplesMissing
@@ -132,8 +130,8 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 
 // isFoundOnlyWithTraffic reports whether the source cannot know a canary without traffic, so that waiting for its
 // samples would never end.
-func (e *evaluation) isFoundOnlyWithTraffic(o outcome, canary, stable feed.Targets) bool {
-	isTarget := canary.Successes > 0 || canary.HasFailingJob
+func (e *evaluation) isFoundOnlyWithTraffic(o outcome, canary, stable diagnose.Targets) bool {
+	isTarget := canary.Successes > 0 || canary.HasFailingJob()
 	if isTarget || !e.request.IsUnexposed {
 		return false
 	}
@@ -147,15 +145,9 @@ func (e *evaluation) isFoundOnlyWithTraffic(o outcome, canary, stable feed.Targe
 }
 
 // unscraped returns the outcome for a canary whose pods are not scraped, unlike the stable ones.
-func (e *evaluation) unscraped(o outcome, canary feed.Targets) outcome {
-	message := "the source scrapes the stable pods, but the canary's pods are not among its targets: compare their labels, annotations and ports"
-	if canary.HasFailingJob {
-		message = fmt.Sprintf("the source's job %q cannot scrape the canary's pods, unlike the stable ones: check that they still serve their metrics", canary.FailingJob)
-	}
-
-	if o.reason == string(metrics.NoSeries) && o.counted.requests != nil {
-		message = o.message // It names the targets, or a label that they lack.
-	}
+func (e *evaluation) unscraped(o outcome, canary diagnose.Targets) outcome {
+	// Only the evaluation that has counted the requests knows their series.
+	message := cmp.Or(o.counted.requests, e).whyUnseen(canary)
 
 	missing := e.noData(metrics.NoSeries, message, time.Time{})
 	missing.notices = o.notices
@@ -165,6 +157,12 @@ func (e *evaluation) unscraped(o outcome, canary feed.Targets) outcome {
 	missing.samples = evidence.SamplesUnseen
 
 	return missing
+}
+
+// whyUnseen explains why the source has no samples of a canary with the given targets, or returns "". Pods that push
+// their series are no targets, so a missing label is the better explanation.
+func (e *evaluation) whyUnseen(canary diagnose.Targets) string {
+	return cmp.Or(e.evidence.WhyUnlabeled(), canary.Explain())
 }
 
 // lacksAllRequests reports whether the canary is scraped, but every Ratio names series that neither version has had

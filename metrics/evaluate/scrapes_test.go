@@ -96,7 +96,7 @@ func TestSamples(t *testing.T) {
 		"one without traffic":    {metric: errorRate(""), seconds: 60, edit: unexposed, want: evidence.SamplesPresent},
 		"a new canary":           {metric: errorRate(""), seconds: 60, edit: noTarget, want: evidence.SamplesMissing},
 		"no target":              {metric: errorRate(""), seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "no target"},
-		"a gauge":                {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "not among its targets"},
+		"a gauge":                {metric: memory, seconds: 121, edit: noTarget, want: evidence.SamplesUnseen, message: "no target for 1 of 1 pods"},
 		"a default value":        {metric: latency(), seconds: 200, edit: noTarget, want: evidence.SamplesUnseen},
 		"an advisory metric":     {metric: advisory, seconds: 121, edit: noTarget, want: evidence.SamplesUnknown},
 		"a counter that is gone": {metric: renamed, seconds: 121, edit: func(*targets, *metrics.Request) {}, want: evidence.SamplesUnseen},
@@ -109,7 +109,7 @@ func TestSamples(t *testing.T) {
 			edit: func(s *targets, _ *metrics.Request) { s.pods[1].down = true },
 		},
 		"failing scrapes beside a proxy": {
-			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: `job "app" cannot scrape`,
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen, message: "one of their ports (up is 0 for",
 			edit: func(s *targets, _ *metrics.Request) {
 				s.pods[1].down = true
 				s.sidecars = map[byte]float64{'c': 1, 's': 1}

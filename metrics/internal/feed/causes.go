@@ -34,17 +34,20 @@ func (e *Evidence) WhyNoSeries(selector promql.Selector, isHistogram bool) (stri
 	})
 }
 
-// WhyUnseen explains why the source has no samples of the canary's pods, or returns "".
-func (e *Evidence) WhyUnseen() string {
+// WhyUnlabeled explains that the series of the measure lack the labels that assign them to a pod, or returns "".
+func (e *Evidence) WhyUnlabeled() string {
 	selectors := slices.Concat(e.measure.Total, e.measure.Bad)
 	if len(selectors) == 0 {
 		return ""
 	}
-	return e.explain("unseen "+selectors[0].String(), func(ctx context.Context) (string, error) {
-		if why, isSure, _ := e.lookup().Unlabeled(ctx, selectors[0]); isSure { // It only improves a message.
-			return why, nil
+
+	return e.explain("unlabeled "+selectors[0].String(), func(ctx context.Context) (string, error) {
+		why, isSure, err := e.lookup().Unlabeled(ctx, selectors[0])
+		if !isSure {
+			return "", err
 		}
-		return e.lookup(tally.Canary).ExplainUnscraped(ctx)
+
+		return why, nil
 	})
 }
 

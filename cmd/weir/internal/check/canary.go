@@ -40,7 +40,7 @@ func (c *checker) canary(ctx context.Context, s *source, m v1alpha1.Metric, t me
 		Namespace: c.workload.Namespace, Workload: c.workload.Name, WorkloadKind: c.workload.Kind,
 		CanaryPods: namesOf(canary), StablePods: namesOf(stable), Probes: c.workload.Probes, Now: c.Now,
 	}
-	unscraped, err := evaluate.ExplainUnscraped(ctx, s.Source.Source, t, release)
+	unscraped, err := evaluate.ExplainUnscraped(ctx, s.Source.Source, t, release, status.Release.UnseenSince != nil)
 	switch {
 	case err != nil:
 		return unknown, "", err
