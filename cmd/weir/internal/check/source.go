@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -84,7 +83,20 @@ func (c *checker) open(ctx context.Context, object *v1alpha1.MetricSource) *sour
 		}
 	}
 	c.add("source")(c.sourceState(ctx, object, err))
+	c.sourcePort(ctx, object)
 	return s
+}
+
+// sourcePort warns if Weir's NetworkPolicy does not open the port of a source that is down. That is a finding of its
+// own, because the status does not show that it is the cause: the cluster may enforce no policies.
+func (c *checker) sourcePort(ctx context.Context, object *v1alpha1.MetricSource) {
+	if object.Spec.Prometheus == nil || analysis.Outage(object) == nil {
+		return
+	}
+
+	if blocked := c.cluster.BlockedPort(ctx, object.Spec.Prometheus.URL); blocked != "" {
+		c.add("network")(warn, blocked)
+	}
 }
 
 // sourceState returns what the controller says about a source. err is why the user cannot ask it.
@@ -92,11 +104,7 @@ func (c *checker) sourceState(ctx context.Context, object *v1alpha1.MetricSource
 	name := "MetricSource " + object.Name
 	switch ready := meta.FindStatusCondition(object.Status.Conditions, v1alpha1.ConditionReady); {
 	case ready != nil && ready.Status == metav1.ConditionFalse:
-		blocked := ""
-		if p := object.Spec.Prometheus; p != nil {
-			blocked = c.cluster.BlockedPort(ctx, p.URL)
-		}
-		return fail, strings.TrimSuffix(name+" is not ready: "+ready.Message+"; "+blocked, "; ")
+		return fail, name + " is not ready: " + ready.Message
 	case err != nil:
 		return unknown, err.Error()
 	case object.Name == "":
