@@ -76,7 +76,7 @@ func (e *Evidence) explain(key string, find func(context.Context) (string, error
 		}
 
 		why, err := find(ctx)
-		if failure, ok := errors.AsType[*metrics.Error](err); ok && failure.Failure == metrics.SourceUnavailable {
+		if isOutage(err) {
 			return last.why, nil
 		}
 
@@ -84,6 +84,15 @@ func (e *Evidence) explain(key string, find func(context.Context) (string, error
 		return why, nil
 	})
 	return why
+}
+
+// isOutage reports whether a query has failed without a refusal by the source, so that the next one may succeed.
+func isOutage(err error) bool {
+	if failure, ok := errors.AsType[*metrics.Error](err); ok {
+		return failure.Failure == metrics.SourceUnavailable
+	}
+
+	return err != nil
 }
 
 // search is the state of a lookup that is repeated each diagnosisInterval until it has found something.
@@ -128,7 +137,7 @@ func (e *Evidence) IsJVM() (bool, error) {
 		}
 		names, err := metrics.FindNames(ctx, e.source, ownersOf(r.pods(tally.Canary), MaxPastPods), r.Now, func(name string) bool { return strings.Contains(name, "jvm_memory") })
 		// A source that refuses to list names must not prevent every rollback.
-		if failure, ok := errors.AsType[*metrics.Error](err); err != nil && (!ok || failure.Failure == metrics.SourceUnavailable) {
+		if isOutage(err) {
 			return false, err
 		}
 		*s = search{isFound: slices.ContainsFunc(names, func(name string) bool { return strings.Contains("_"+name, "_jvm_") }), at: r.Now}

@@ -8,6 +8,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/weir-dev/weir/apis/objects"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/metrics"
 	"github.com/weir-dev/weir/metrics/evaluate"
@@ -69,9 +70,8 @@ func (c *checker) readyPods(ctx context.Context, revision string) ([]corev1.Pod,
 		return nil, explain.Cannot("list the pods of the release", err)
 	}
 
-	isReady := func(c corev1.PodCondition) bool { return c.Type == corev1.PodReady && c.Status == corev1.ConditionTrue }
 	pods := slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
-		return !c.workload.Owns(&p) || p.DeletionTimestamp != nil || !slices.ContainsFunc(p.Status.Conditions, isReady)
+		return !c.workload.Owns(&p) || p.DeletionTimestamp != nil || !objects.IsPodReady(&p)
 	})
 	slices.SortStableFunc(pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
 	return pods[:min(len(pods), maxVersionPods)], nil
