@@ -173,7 +173,7 @@ func (e *evaluation) judgeClass(a answerCounts, class answerClass) (finding, err
 	}
 	t := e.testOf(a, class)
 	short := max(t.Evidence(faultyPart), t.Evidence(lostPart)) - math.Log(2*float64(max(1, len(a.endpoints))))
-	isSlight := a.isRouted && a.endpoint == "" && t.IsBelow(exactPart)
+	isSlight := a.isRouted && a.isTotal() && t.IsBelow(exactPart)
 	if short < suspicious && !isSlight {
 		return finding{}, nil
 	}
@@ -204,7 +204,10 @@ func (e *evaluation) judgeLoss(a answerCounts, class answerClass, t shortfall.Te
 	} else if class == anyAnswer && a.isRouted {
 		o.message += ": it loses them, or callers bypass the route and should use it"
 	}
-	switch mayHold, needed := a.policy(class, t, lost); {
+
+	mayHold := a.mayHold(class, t, lost)
+	needed := a.neededEvidence(class, t, lost)
+	switch {
 	case !mayHold && isProven && (lost.evidence > proven || lost.isUnprovable && lost.evidence >= 0):
 		return noticed("Uncounted", o.message), nil
 	case !mayHold, lost.isDismissed():
@@ -226,21 +229,42 @@ func (e *evaluation) judgeLoss(a answerCounts, class answerClass, t shortfall.Te
 
 // isEvident reports whether a proven shortfall holds the release without proof of a loss.
 func (e *evaluation) isEvident(a answerCounts, class answerClass, t shortfall.Test, lost loss) bool {
-	if class != anyAnswer { // Only the version can give the requests that a route sends it another status.
-		return a.isRouted || a.endpoint == "" && t.Part() < vanished && !lost.hasBaseline
-	}
-	// A step that shows nothing at all cannot pass, so later ones cannot settle the question.
-	isSilent := a.endpoint == "" && t.Part() < 2*lostPart && t.Due() >= judge.MinTotal && e.request.Now.Sub(e.stepStart()) >= silentTime
 	switch {
-	case !isSilent:
-		return false
-	case !a.isRouted: // Behind a Service, clients may stay on old connections.
-		return lost.evidence > probable
+	case class != anyAnswer:
+		return a.isStatusEvident(t, lost)
+	case !e.isSilent(a, t):
+		return false // Later steps can settle the question.
+	case a.isRouted:
+		return e.rulesOutBypass(a, t, lost)
+	default:
+		return lost.evidence > probable // Behind a Service, clients may stay on old connections.
+	}
+}
+
+// isStatusEvident implements isEvident for requests that get another class of status.
+func (a answerCounts) isStatusEvident(t shortfall.Test, lost loss) bool {
+	if a.isRouted {
+		return true // Only the version can give the requests that a route sends it another status.
 	}
 
-	// Callers that bypass the route explain neither a falling sum, nor that the canary gets no requests at all.
+	return a.isTotal() && hasVanished(t) && !lost.hasBaseline
+}
+
+// isSilent reports whether the canary has counted next to nothing for so long that its step cannot pass.
+func (e *evaluation) isSilent(a answerCounts, t shortfall.Test) bool {
+	countsNothing := t.Part() < 2*lostPart && t.Due() >= judge.MinTotal
+	hasHadTime := e.request.Now.Sub(e.stepStart()) >= silentTime
+
+	return a.isTotal() && countsNothing && hasHadTime
+}
+
+// rulesOutBypass reports whether callers that bypass the route fail to explain a silent canary. They explain neither
+// a falling sum, nor that it gets no requests at all.
+func (e *evaluation) rulesOutBypass(a answerCounts, t shortfall.Test, lost loss) bool {
 	work := evidence.Work{Canary: t.Canary, Total: t.Canary + a.stableScale*t.Stable}
-	againstBypass := lost.evidence + t.Below(work.LeastDue(fractionOf(e.request.Weight))/a.canaryScale)
+	leastDue := work.LeastDue(fractionOf(e.request.Weight)) / a.canaryScale
+	againstBypass := lost.evidence + t.Below(leastDue)
+
 	if t.Canary < 1 {
 		return againstBypass > probable // It may be failing every request, and nothing else would show that.
 	}
@@ -248,23 +272,58 @@ func (e *evaluation) isEvident(a answerCounts, class answerClass, t shortfall.Te
 	return againstBypass > likely
 }
 
-// policy reports whether a shortfall may hold the release, and the evidence of a loss that it needs when the step
-// cannot wait for more. Without a route, each pod has other clients, so only what is lost or has all but vanished counts.
-func (a answerCounts) policy(class answerClass, t shortfall.Test, lost loss) (mayHold bool, needed float64) {
-	switch isTotal := a.endpoint == ""; {
-	case class == redirect && !a.isRouted && t.Part() >= lostPart: // A few clients may get most redirects.
-		return false, 0
-	case t.Part() < vanished && (isTotal && class != anyAnswer || !isTotal && !lost.hasBaseline):
-		return true, disproven
-	case a.isRouted && isTotal && t.Part() < vanished && lost.hasBaseline:
-		// Most callers may bypass the route, and so large a loss would show.
-		return true, probable
+// isTotal reports whether the counts are those of all endpoints.
+func (a answerCounts) isTotal() bool { return a.endpoint == "" }
+
+// hasVanished reports whether the canary counts only a small part of its share.
+func hasVanished(t shortfall.Test) bool { return t.Part() < vanished }
+
+// mayHold reports whether a shortfall may hold the release. Without a route, each pod has other clients, so only what
+// is lost or has all but vanished counts.
+func (a answerCounts) mayHold(class answerClass, t shortfall.Test, lost loss) bool {
+	switch {
 	case a.isRouted:
-		return true, -0.2 // Without evidence either way, a person decides.
-	case isTotal:
-		return class != anyAnswer || t.Part() < vanished || lost.evidence > probable, probable
+		return true
+	case class == redirect && t.Part() >= lostPart:
+		return false // A few clients may get most redirects.
+	case hasVanished(t):
+		return true
+	case a.isTotal():
+		return class != anyAnswer || lost.evidence > probable
+	default:
+		return false
 	}
-	return t.Part() < vanished, 1
+}
+
+// neededEvidence returns the evidence of a loss that a shortfall needs when the step cannot wait for more.
+func (a answerCounts) neededEvidence(class answerClass, t shortfall.Test, lost loss) float64 {
+	switch {
+	case hasVanished(t) && a.needsNoLoss(class, lost):
+		return disproven
+	case a.isRouted && a.wouldShowLoss(t, lost):
+		return probable // Most callers may bypass the route.
+	case a.isRouted:
+		return -0.2 // Without evidence either way, a person decides.
+	case a.isTotal():
+		return probable
+	default:
+		return 1
+	}
+}
+
+// needsNoLoss reports whether it is enough that requests have vanished: they are a whole class of status, or those of
+// an endpoint that has no past to show a loss.
+func (a answerCounts) needsNoLoss(class answerClass, lost loss) bool {
+	if a.isTotal() {
+		return class != anyAnswer
+	}
+
+	return !lost.hasBaseline
+}
+
+// wouldShowLoss reports whether the canary lacks so much that a loss would show in the sum of both versions.
+func (a answerCounts) wouldShowLoss(t shortfall.Test, lost loss) bool {
+	return a.isTotal() && hasVanished(t) && lost.hasBaseline
 }
 
 // describeShortfall says what the canary does with the requests that it lacks. ok is false if that is no difference of

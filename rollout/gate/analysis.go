@@ -30,52 +30,124 @@ func isMeasuring(v *Verdict) bool { return v.Reason == evidence.ReasonMeasuring 
 
 // analysis evaluates the analysis gate, which passes on the required verdict or on low traffic.
 func (s *Step) analysis(out *Standing) Gate {
-	value, v := v1alpha1.VerdictValue(""), s.Verdict
-	if v != nil {
-		value = v.Step
-	}
+	value := s.stepVerdict()
 	g := Gate{GateStatus: v1alpha1.GateStatus{Type: v1alpha1.GateAnalysis, State: v1alpha1.GatePassed, Message: "the verdict is " + string(value)}}
 	before := recorded(s.Recorded, v1alpha1.GateAnalysis, "")
-	asked := s.askedAt(before)
-	until := s.begin(&v1alpha1.GateStatus{AskedAt: asked}).Add(s.Terms.AwaitPass)
-	// At full weight, a version without a baseline can never get a verdict.
-	isIncomparable := value == v1alpha1.VerdictInconclusive && v.NoControl && s.Terms.AwaitPass > 0
+
 	switch {
-	case before != nil && before.State == v1alpha1.GatePassed && !v.IsDeclining() && !s.turnsOutIdle(before) && !s.turnsOutWorse(before):
+	case s.staysPassed(before):
 		if value != v1alpha1.VerdictPass { // A Pass may still arrive while the step waits for approval.
 			g.GateStatus = *before
 		}
 	case s.awaitsOnlyUsers():
 		s.awaitUsers(out, &g, before)
-	case !meets(value, s.Terms.Require) || s.lacksUsers() || isMeasuring(v) || v.IsIdle() || v.IsDeclining() || isIncomparable && v.LooksWorse:
-		switch {
-		case before == nil:
-			before = &v1alpha1.GateStatus{}
-		case before.State == v1alpha1.GatePassed: // The timeout restarts.
-			before = &v1alpha1.GateStatus{AskedAt: Second(s.Now)}
-		}
-		s.awaitVerdict(out, &g, before)
-	case value != v1alpha1.VerdictPass && !v.NoControl && s.Terms.AwaitPass > 0 && s.Now.Before(until):
-		g.AskedAt = asked
-		out.wakeAt(until)
-		g.State, g.Message = v1alpha1.GateWaiting, "waits for the verdict Pass until "+words.Clock(until)+words.Because(words.Headline(v.Message))
-		g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass), Until: until}
-	case value == v1alpha1.VerdictPass && v.NoControl && s.Now.Before(s.watchedUntil()):
-		if until = s.watchedUntil(); v.Counters != nil {
-			g.AskedAt = Second(until) // A long soak time must not use up the timeout.
-		}
-		out.wakeAt(until)
-		g.State, g.Expected = v1alpha1.GateWaiting, Second(until)
-		g.Message = "waits until " + words.Clock(until) + ", since no required metric can show that the version is good"
-		g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until), Until: until}
+	case s.lacksVerdict():
+		s.awaitVerdict(out, &g, s.waitSoFar(before))
+	case s.mayStillPass(before):
+		s.awaitPass(out, &g, before)
+	case s.needsWatching():
+		s.awaitWatch(out, &g)
 	case s.ShareOff != "":
 		out.wakeAt(s.Now.Add(shareInterval)) // A new measurement triggers no reconcile.
 		g.State, g.Message = v1alpha1.GateWaiting, "has passed, but waits for "+s.ShareOff
 		g.Wait = Wait{Reason: WaitShare, Message: s.ShareOff, Cause: "the step waits for " + s.ShareOff}
-	case isIncomparable:
-		g.Reason, g.Message = v1alpha1.GateFewRequests, "went on without a verdict"+words.Because(words.Headline(v.Message))
+	case s.isIncomparable():
+		g.Reason, g.Message = v1alpha1.GateFewRequests, "went on without a verdict"+words.Because(words.Headline(s.Verdict.Message))
 	}
+
 	return g
+}
+
+// stepVerdict returns the verdict on the step, or "" before the first evaluation.
+func (s *Step) stepVerdict() v1alpha1.VerdictValue {
+	if s.Verdict == nil {
+		return ""
+	}
+
+	return s.Verdict.Step
+}
+
+// staysPassed reports whether the recorded gate has passed, and nothing has called that into question since.
+func (s *Step) staysPassed(before *v1alpha1.GateStatus) bool {
+	if before == nil || before.State != v1alpha1.GatePassed {
+		return false
+	}
+
+	return !s.Verdict.IsDeclining() && !s.turnsOutIdle(before) && !s.turnsOutWorse(before)
+}
+
+// lacksVerdict reports whether the step lacks its required verdict, or cannot rely on it yet.
+func (s *Step) lacksVerdict() bool {
+	if !meets(s.stepVerdict(), s.Terms.Require) {
+		return true
+	}
+
+	v := s.Verdict
+	isIncomplete := s.lacksUsers() || isMeasuring(v)
+	looksHarmful := v.IsIdle() || v.IsDeclining() || s.isIncomparable() && v.LooksWorse
+
+	return isIncomplete || looksHarmful
+}
+
+// isIncomparable reports whether a version at full weight has no baseline, so that it can never get a verdict.
+func (s *Step) isIncomparable() bool {
+	return s.stepVerdict() == v1alpha1.VerdictInconclusive && s.Verdict.NoControl && s.Terms.AwaitPass > 0
+}
+
+// waitSoFar returns the record with which a wait for the verdict continues. before is the recorded gate, or nil.
+func (s *Step) waitSoFar(before *v1alpha1.GateStatus) *v1alpha1.GateStatus {
+	switch {
+	case before == nil:
+		return &v1alpha1.GateStatus{}
+	case before.State == v1alpha1.GatePassed: // The timeout restarts.
+		return &v1alpha1.GateStatus{AskedAt: Second(s.Now)}
+	default:
+		return before
+	}
+}
+
+// mayStillPass reports whether a step that has its required verdict has time left to get a Pass.
+func (s *Step) mayStillPass(before *v1alpha1.GateStatus) bool {
+	if s.Verdict.Step == v1alpha1.VerdictPass || s.Verdict.NoControl {
+		return false
+	}
+
+	return s.Terms.AwaitPass > 0 && s.Now.Before(s.passAwaitedUntil(before))
+}
+
+// passAwaitedUntil returns the end of the time that Terms.AwaitPass allows.
+func (s *Step) passAwaitedUntil(before *v1alpha1.GateStatus) time.Time {
+	return s.begin(&v1alpha1.GateStatus{AskedAt: s.askedAt(before)}).Add(s.Terms.AwaitPass)
+}
+
+// awaitPass makes g wait for a Pass that the step does not require.
+func (s *Step) awaitPass(out *Standing, g *Gate, before *v1alpha1.GateStatus) {
+	until := s.passAwaitedUntil(before)
+	out.wakeAt(until)
+
+	g.State = v1alpha1.GateWaiting
+	g.AskedAt = s.askedAt(before)
+	g.Message = "waits for the verdict Pass until " + words.Clock(until) + words.Because(words.Headline(s.Verdict.Message))
+	g.Wait = Wait{Reason: WaitAnalysis, Message: "analysis " + string(v1alpha1.RequirePass), Until: until}
+}
+
+// needsWatching reports whether a Pass that rests on no comparison has yet to stand the test of time.
+func (s *Step) needsWatching() bool {
+	return s.Verdict.Step == v1alpha1.VerdictPass && s.Verdict.NoControl && s.Now.Before(s.watchedUntil())
+}
+
+// awaitWatch makes g wait until the version has been watched for long enough.
+func (s *Step) awaitWatch(out *Standing, g *Gate) {
+	until := s.watchedUntil()
+	out.wakeAt(until)
+
+	if s.Verdict.Counters != nil {
+		g.AskedAt = Second(until) // A long soak time must not use up the timeout.
+	}
+	g.State = v1alpha1.GateWaiting
+	g.Expected = Second(until)
+	g.Message = "waits until " + words.Clock(until) + ", since no required metric can show that the version is good"
+	g.Wait = Wait{Reason: WaitHold, Message: "hold until " + words.Clock(until), Until: until}
 }
 
 // turnsOutIdle reports whether a gate has passed for lack of failures, and the canary has proved idle since.

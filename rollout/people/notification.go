@@ -335,10 +335,23 @@ func reviewNotifications(r *explain.Subject, before *entry, to listener, now tim
 // isIdle reports whether r is stable, or differs from that only in a version that waits. Thousands may
 // wait, so they must not take up room in the history.
 func isIdle(r *explain.Subject) bool {
-	waits := r.State == v1alpha1.ReasonFrozen || r.State == v1alpha1.ReasonQueued || r.State == v1alpha1.ReasonWaitingForPredecessor ||
-		r.State == v1alpha1.ReasonWaitingForEvidence
-	return r.State == v1alpha1.ReasonStable ||
-		waits && !r.Release.Stage.UnderWay() && r.Release.Stage != v1alpha1.StageAborted && r.Release.Recheck.Outage == ""
+	switch r.State {
+	case v1alpha1.ReasonStable:
+		return true
+	case v1alpha1.ReasonFrozen, v1alpha1.ReasonQueued, v1alpha1.ReasonWaitingForPredecessor, v1alpha1.ReasonWaitingForEvidence:
+		return isSettled(r.Release)
+	default:
+		return false
+	}
+}
+
+// isSettled reports whether a release has ended, and has left neither a rollback nor an outage to tell of.
+func isSettled(release *v1alpha1.ReleaseStatus) bool {
+	if release.Stage.UnderWay() || release.Stage == v1alpha1.StageAborted {
+		return false
+	}
+
+	return release.Recheck.Outage == ""
 }
 
 // soonest returns the earlier of a and b, or b if a is zero.
