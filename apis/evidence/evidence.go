@@ -29,7 +29,7 @@ type Verdict struct {
 	LooksWorse bool
 	// Findings identify what Doubt describes or, without a doubt, what looks worse.
 	Findings []v1alpha1.Finding
-	// Samples says whether the required metrics can see the canary.
+	// Samples is how well the required metrics can see the canary.
 	Samples Samples
 	// MissingUsers is how many more users' requests or jobs the canary must serve to reach MinUsers. It is zero if the
 	// service has no users or no metric counts them, and in a step that does not lead to all traffic.

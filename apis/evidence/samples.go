@@ -1,6 +1,6 @@
 package evidence
 
-// Samples says whether the analysis can see the canary. Among several metrics, the highest value applies.
+// Samples is how well the analysis can see the canary. Among several metrics, the highest value applies.
 type Samples int
 
 // Values of Samples.

@@ -79,7 +79,7 @@ type outcome struct {
 	wait   evidence.Wait
 	// handled is the work of a canary without a route.
 	handled evidence.Handled
-	// samples says whether the metric sees the canary, and counted what a metric that counts events has read.
+	// samples is how well the metric sees the canary, and counted what a metric that counts events has read.
 	samples evidence.Samples
 	counted counted
 	// isScraped is true if the metric lacks samples of the canary, although that is scraped again and again.

@@ -14,7 +14,7 @@ import (
 	"github.com/weir-dev/weir/metrics/tally"
 )
 
-// Usage says whether a service has users.
+// Usage is the result of a search for the users of a service.
 type Usage int
 
 // Values of Usage.
