@@ -14,15 +14,21 @@ import (
 func (e *evaluation) findRename(m measure, canary, stable tally.Counted) (f finding, ok bool) {
 	r := &e.request
 	isMissing := canary.Totals == 0 && stable.Users(r.Start) >= judge.MinTotal
+	if !isMissing || m.By != nil {
+		return finding{}, false
+	}
+
 	// Many counters have no series before their first event.
-	if !isMissing || m.By != nil || r.StepStart.IsZero() || e.isStepNew() {
+	if r.StepStart.IsZero() || e.isStepNew() {
 		return finding{}, false
 	}
 
 	// A library renames its counter and its histogram together, and one decision should cover both.
-	if e.isShortfallAccepted() || m.IsHistogram() && r.Accepted.CoversIdle() {
+	isCounterAccepted := m.IsHistogram() && r.Accepted.CoversIdle()
+	if e.isShortfallAccepted() || isCounterAccepted {
 		return finding{}, false
 	}
+
 	successor := e.evidence.Successor()
 	if successor == "" {
 		return finding{}, false

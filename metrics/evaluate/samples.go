@@ -117,12 +117,14 @@ func (e *evaluation) findIncomplete() (*outcome, error) {
 // incompletePods implements incomplete for per-pod counters. A minority of pods may lack samples, for
 // example because they came and went between two scrapes.
 func (e *evaluation) incompletePods(c coverage) *outcome {
-	pods := c.pods
-	switch missing := pods - c.seen; {
-	case 2*missing >= pods && e.inGracePeriod(e.lastGrowth()):
-		return new(e.inconclusive(ReasonNotSeenYet, fmt.Sprintf("the source has seen %d of %d pods of the canary so far", c.seen, pods))).at(c.newest)
-	case 2*missing >= pods:
-		return new(e.noData(metrics.NoSeries, fmt.Sprintf("the source has no samples of %d of %d pods of the canary: are they scraped?", missing, pods), time.Time{})).at(c.newest)
+	missing := c.pods - c.seen
+	lacksHalf := 2*missing >= c.pods
+
+	switch {
+	case lacksHalf && e.inGracePeriod(e.lastGrowth()):
+		return new(e.inconclusive(ReasonNotSeenYet, fmt.Sprintf("the source has seen %d of %d pods of the canary so far", c.seen, c.pods))).at(c.newest)
+	case lacksHalf:
+		return new(e.noData(metrics.NoSeries, fmt.Sprintf("the source has no samples of %d of %d pods of the canary: are they scraped?", missing, c.pods), time.Time{})).at(c.newest)
 	}
 	return e.stale(c.newest, c.maxAge)
 }

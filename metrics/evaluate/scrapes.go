@@ -77,7 +77,8 @@ func (e *evaluation) lacksSamples(metric v1alpha1.Metric, o outcome) bool {
 		isEmpty := o.reason == string(metrics.NoSeries) || o.reason == string(metrics.NotANumber)
 		return isMissing && !isEmpty
 	default:
-		return isMissing || o.newest.IsZero() && o.reason != ReasonNoControl
+		awaitsFirstValue := o.newest.IsZero() && o.reason != ReasonNoControl
+		return isMissing || awaitsFirstValue
 	}
 }
 
@@ -174,10 +175,7 @@ func (a *analysis) lacksAllRequests() bool {
 			continue
 		}
 
-		o := &m.outcome
-		hasSeries := o.counted.hasCanary || o.counted.hasStable
-		isAbsent := o.isScraped && o.reason == string(metrics.NoSeries) && !hasSeries
-		if m.Ratio == nil || !isAbsent || m.evaluation.inGracePeriod(m.evaluation.lastGrowth()) {
+		if m.Ratio == nil || !m.evaluation.lacksSeries(m.outcome) {
 			return false
 		}
 
@@ -185,6 +183,15 @@ func (a *analysis) lacksAllRequests() bool {
 	}
 
 	return lacksAll
+}
+
+// lacksSeries reports whether o has found no series of either version, although the canary has been scraped for minutes.
+func (e *evaluation) lacksSeries(o outcome) bool {
+	if o.counted.hasCanary || o.counted.hasStable {
+		return false
+	}
+
+	return o.isScraped && o.reason == string(metrics.NoSeries) && !e.inGracePeriod(e.lastGrowth())
 }
 
 // seesFailures reports whether a metric would show that the canary's requests fail. A Ratio of the pods' own counters

@@ -81,15 +81,11 @@ func maySucceed(name, old string, isHistogram bool) bool {
 	if partialName.MatchString(name) && !partialName.MatchString(old) {
 		return false
 	}
-	isCounter := strings.HasSuffix(name, "_total") || strings.HasSuffix(name, "_count")
-	if isHistogram {
-		isDuration := exporters.Unit(withoutPart(name)) > 0 || exporters.Unit(old) == 0
-		if !isDuration || isCounter || strings.HasSuffix(name, "_sum") {
-			return false
-		}
-		name = withoutPart(name)
-	} else if !isCounter {
+	if !hasSameKind(name, old, isHistogram) {
 		return false
+	}
+	if isHistogram {
+		name = withoutPart(name)
 	}
 
 	countsRequests := func(name string) bool { return probes.CountsRequests(map[string]string{model.MetricNameLabel: name}) }
@@ -97,6 +93,19 @@ func maySucceed(name, old string, isHistogram bool) bool {
 		return countsRequests(name)
 	}
 	return isSimilar(old, name)
+}
+
+// hasSameKind reports whether a name fits a counter or, if old is a histogram, the buckets of one that measures the same.
+func hasSameKind(name, old string, isHistogram bool) bool {
+	isCounter := strings.HasSuffix(name, "_total") || strings.HasSuffix(name, "_count")
+	if !isHistogram {
+		return isCounter
+	}
+	if isCounter || strings.HasSuffix(name, "_sum") {
+		return false
+	}
+
+	return exporters.Unit(old) == 0 || exporters.Unit(withoutPart(name)) > 0
 }
 
 // hasCounted reports whether the named metric has counted events that m would not ignore, as it does probes.

@@ -41,15 +41,14 @@ func (c *checker) canary(ctx context.Context, s *source, m v1alpha1.Metric, t me
 		Namespace: c.workload.Namespace, Workload: c.workload.Name, WorkloadKind: c.workload.Kind,
 		CanaryPods: namesOf(canary), StablePods: namesOf(stable), Probes: c.workload.Probes, Now: c.Now,
 	}
-	unscraped, err := evaluate.ExplainUnscraped(ctx, s.Source.Source, t, release, status.Release.UnseenSince != nil)
-	switch {
-	case err != nil:
+	isUnseen := status.Release.UnseenSince != nil
+	unscraped, err := evaluate.ExplainUnscraped(ctx, s.Source.Source, t, release, isUnseen)
+	if err != nil {
 		return unknown, "", err
-	case unscraped == "":
-	case c.Now.Sub(canary[len(canary)/2].CreationTimestamp.Time) < tally.Grace:
-		return warn, "the canary has only just started, so try again in two minutes. So far, " + unscraped, nil
-	default: // s.podsErr shows that other pods of the workload are scraped.
-		return fail, "the stable pods are scraped, but not the canary. " + unscraped, nil
+	}
+	if unscraped != "" {
+		result, message := c.unscrapedCanary(canary, unscraped)
+		return result, message, nil
 	}
 
 	renamed, err := evaluate.ExplainRename(ctx, s.Source.Source, t, m, release)
@@ -57,6 +56,17 @@ func (c *checker) canary(ctx context.Context, s *source, m v1alpha1.Metric, t me
 		return fail, renamed, nil
 	}
 	return pass, "", err
+}
+
+// unscrapedCanary returns the result for a canary that is not scraped, unlike other pods of the workload. pods are
+// sorted by age, and not empty.
+func (c *checker) unscrapedCanary(pods []corev1.Pod, why string) (v1alpha1.CheckResult, string) {
+	medianAge := c.Now.Sub(pods[len(pods)/2].CreationTimestamp.Time)
+	if medianAge < tally.Grace {
+		return warn, "the canary has only just started, so try again in two minutes. So far, " + why
+	}
+
+	return fail, "the stable pods are scraped, but not the canary. " + why
 }
 
 // readyPods returns the oldest ready pods of a revision. Others need not answer a scrape.
