@@ -138,7 +138,7 @@ func (r *Reconciler) decideWithSlot(o *observation) decide.Decision {
 	if !r.Queue.Reserve(o.stored, queued) {
 		return d
 	}
-	isRevert := queued.Next.Revert || queued.Record.SlotRequestTime != nil && queued.Release.Revert
+	isRevert := queued.Next.Revert || queued.Record.SlotRequestTime != nil && queued.Release.IsRevert()
 	o.input.Fleet.HasSlot, o.input.Fleet.HasRevertSlot = !isRevert, isRevert
 	if d = r.Decide(o.input); d.Status == nil && !d.ReadLive {
 		r.Queue.Cancel(o.stored) // A fault blocks the release even with a slot.

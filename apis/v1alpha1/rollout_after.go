@@ -10,9 +10,9 @@ import (
 //
 // +kubebuilder:validation:MinProperties=1
 type Expedite struct {
-	// revertsWithin lets a version return in one step if it was stable less than this long ago. It gets
-	// all traffic as soon as its pods are ready, without soak times, approvals or smoke tests. A version
-	// that was rolled back, or that such a revert replaced, goes through the steps. At most 168h.
+	// revertsWithin exempts a version from approvals, smoke tests, Freezes and the last soak time if it was
+	// stable less than this long ago. Any revert skips the other steps. A version that was rolled back, or
+	// that a revert replaced, is not exempt. At most 168h.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$') || duration(self) <= duration('168h')",message="revertsWithin may be at most 168h: an older version may no longer fit its data, so let it go through the steps"
 	RevertsWithin Duration `json:"revertsWithin,omitempty"`
@@ -25,6 +25,9 @@ func (s *RolloutSpec) RevertsWithin() time.Duration {
 	}
 	return s.Expedite.RevertsWithin.Or(0)
 }
+
+// IsRevert reports whether the release goes back to an earlier version, and skips steps for that.
+func (r *ReleaseStatus) IsRevert() bool { return r.GoesBack || r.Revert }
 
 // RecheckStatus is the test of the stable version after a version has failed with all traffic.
 // If the stable version fails as much, the cause is an outage and not the new version.
@@ -52,7 +55,8 @@ type RecheckStatus struct {
 
 // WatchStatus is the analysis of a version after its promotion.
 type WatchStatus struct {
-	// startTime is when the version was promoted.
+	// startTime is when the version was promoted. For a version that was degraded when a later release began,
+	// it is unset during that release, and then is when the release ended.
 	// +optional
 	StartTime *metav1.MicroTime `json:"startTime,omitempty"`
 	// degraded describes how the service does worse than before the release, while it does.
@@ -61,8 +65,8 @@ type WatchStatus struct {
 	Degraded string `json:"degraded,omitempty"`
 }
 
-// ConditionDegraded is True while a service lacks most of its pods, fails only in its stable
-// pods during a release, or does clearly worse than before its promotion.
+// ConditionDegraded is True while a service lacks most of its pods, or while users get a stable
+// version that a release has shown to fail, or that does clearly worse than before its promotion.
 // Otherwise it is present only while Weir watches the metrics of a promoted version.
 const ConditionDegraded = "Degraded"
 

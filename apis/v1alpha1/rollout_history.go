@@ -109,3 +109,6 @@ type HistoryEntry struct {
 	// +kubebuilder:validation:MaxLength=63
 	VersionHash string `json:"versionHash,omitempty"`
 }
+
+// IsRevert reports whether the release went back to an earlier version, and skipped steps for that.
+func (h *HistoryEntry) IsRevert() bool { return h.GoesBack || h.Revert }

@@ -334,7 +334,7 @@ func changeKey(a *Answer) [5]string {
 	g := [5]string{3: a.StepStart.String()}
 	if v := a.Verdict; v != nil {
 		g[0], g[1], g[2] = string(v.Value), string(v.Step), v.Reason
-		g[4] = fmt.Sprint(v.Lone, v.Doubt != "", v.LooksWorse, v.Counters, v.Samples, v.MissingUsers) + v.StableFails + v.Wait.For + v.WindowEnd.Truncate(time.Minute).String()
+		g[4] = fmt.Sprint(v.Lone, v.Doubt != "", v.LooksWorse, v.Counters, v.Samples, v.MissingUsers, v.IsFailing, v.IsStableFailing) + v.StableFails + v.Wait.For + v.WindowEnd.Truncate(time.Minute).String()
 		for _, d := range v.Declines {
 			g[4] += " " + d.Metric + " " + strconv.FormatBool(d.IsFailure)
 		}

@@ -26,6 +26,7 @@ func Subject(rollout *v1alpha1.Rollout, templates []metrics.Template) metrics.Re
 		Namespace: rollout.Namespace, Workload: rollout.Spec.WorkloadRef.Name, WorkloadKind: rollout.Spec.WorkloadRef.Kind, Release: status.Release.Number,
 		StableRevision: status.Stable.Revision, CanaryRevision: status.Canary.Revision, Templates: templates,
 		PromotedCounters: status.PromotedCounters,
+		IsRevert:         status.Release.IsRevert(), HasStableFailed: status.Release.StableFailing != "",
 	}
 	if a := rollout.Spec.Analysis; a != nil {
 		Configure(&subject, a)
@@ -120,6 +121,13 @@ func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (sub
 	subject.IsPromoted = release.Watch.StartTime != nil
 	isRecheck := release.Recheck.StartTime != nil
 	subject.Accepted = nil // They excuse no later decline.
+	isResumed := decide.IsWatchResumed(&rollout.Status)
+	if isRecheck || isResumed {
+		subject.IsRevert = false // That was the version which is gone.
+	}
+	if isResumed {
+		subject.StableUntil = beforeStable(&rollout.Status)
+	}
 	if isRecheck && !decide.RollbackStartsPods(&rollout.Spec, &rollout.Status) {
 		subject.WarmUp = 0 // An outage could end before the warm-up does.
 	}
@@ -131,6 +139,25 @@ func StableSubject(rollout *v1alpha1.Rollout, templates []metrics.Template) (sub
 		}
 	}
 	return subject, true
+}
+
+// beforeStable returns the end of the past with which a degraded stable version is compared after a later release has
+// failed. That is the start of its own release, unless the source may no longer have those samples.
+func beforeStable(status *v1alpha1.RolloutStatus) time.Time {
+	const retention = 24 * time.Hour
+
+	latest := status.Release.StartTime.Time
+	i := slices.IndexFunc(status.History, func(h v1alpha1.HistoryEntry) bool { return h.Result == v1alpha1.ResultPromoted })
+	if i < 0 || status.History[i].StartTime == nil {
+		return latest
+	}
+
+	own := status.History[i].StartTime.Time
+	if latest.Sub(own) > retention {
+		return latest
+	}
+
+	return own
 }
 
 // RingProblem explains why a CassandraRollout cannot use a template, or returns "".

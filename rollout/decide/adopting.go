@@ -124,6 +124,8 @@ func (o *observation) howPromoted(message string) string {
 	notes := []string{message}
 	if r.Revert {
 		notes = append(notes, "a revert, in one step")
+	} else if r.GoesBack {
+		notes = append(notes, "a revert")
 	}
 	if len(r.SkippedApprovals) > 0 {
 		notes = append(notes, "without "+approvalsText(r.SkippedApprovals))

@@ -167,6 +167,7 @@ func TestWatchWithoutData(t *testing.T) {
 	}
 }
 
+// TestRevert checks which versions revertsWithin exempts from their approvals.
 func TestRevert(t *testing.T) {
 	// replaced returns the history entry of a past promotion of one core hash over another.
 	replaced := func(old, core string, ago time.Duration, revert bool) v1alpha1.HistoryEntry {
@@ -191,7 +192,7 @@ func TestRevert(t *testing.T) {
 		st := settled(atRest("wc", "cc", func(in *Input) {
 			in.Rollout.Spec.Expedite, in.Rollout.Status.History = &v1alpha1.Expedite{RevertsWithin: tc.within}, tc.history
 		}))
-		skips := st.Record.DesiredWeight == v1alpha1.FullWeight && st.Release.Position == "1/1" && len(st.Release.PendingApprovals) == 0
+		skips := len(st.Release.PendingApprovals) == 0
 		if st.Release.Stage != v1alpha1.StageProgressing || st.Release.Revert != tc.want || skips != tc.want {
 			t.Errorf("%s: got %+v, want a revert: %t", name, st.Release, tc.want)
 		}

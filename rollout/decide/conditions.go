@@ -224,6 +224,8 @@ func (d *description) hasNewConditions() bool {
 	switch {
 	case ready.Reason != next[0].Reason || conditions.HasTransition(d.old.Conditions, next):
 		return true
+	case d.stableFailure() != "" && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status:
+		return true
 	case d.stage.GoesUp() && len(d.in.Problems) == 0 && d.waiting.Reason != WaitWrite:
 		return false // A new message alone does not justify a status update.
 	case d.st.Release.Watch.StartTime != nil && conditionOf(d.old, v1alpha1.ConditionDegraded).Status != d.degradedCondition().Status:
@@ -325,7 +327,7 @@ func (d *description) describeStage() (r report) {
 			r.explain("The step runs with " + d.exposureText())
 		}
 		if len(d.gates) > 0 && d.gates[0].Type == v1alpha1.GateHold && d.gates[0].State != v1alpha1.GatePassed {
-			if why := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas).Ungated; why != "" {
+			if why := d.terms().Ungated; why != "" {
 				r.note(why + ", so it soaks for " + words.Span(gate.ImpliedHold))
 			}
 		}

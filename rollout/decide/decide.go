@@ -100,7 +100,6 @@ func (d *decider) refresh() {
 		provider = cmp.Or(d.st.Traffic.Provider, provider)
 	}
 	d.plan = planOf(&d.in.Rollout.Spec, provider).in(d.st)
-	d.plan.isDelayed = d.delay > 0
 	d.sharing, d.pinsAll = d.plan.sharing, d.plan.shielded && !d.sharedCallers
 	d.workload = d.strategy.observe()
 	if d.isStableTooSmall(d.fallbackGroup()) {
@@ -122,6 +121,7 @@ func (d *decider) run() {
 	d.addReadProblem()
 	d.checkCanaryConfig()
 	d.recordClass()
+	d.followPredecessor()
 	if d.stage.UnderWay() {
 		d.guard()
 	}
@@ -153,6 +153,7 @@ func (d *decider) run() {
 		d.ensureLabel()
 	}
 	d.tidyJobs()
+	d.resumeWatch()
 	if d.st.Release.Watch.StartTime != nil {
 		monitor{&d.draft}.watch()
 	}

@@ -85,7 +85,7 @@ func (d *decider) awaitTurn() bool {
 	case !d.in.Fresh:
 		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
 	}
-	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isRevert()}
+	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.templateGoesBack()}
 	var wait Waiting
 	switch freeze := d.templateBlocker(); {
 	case freeze != nil && d.mayBeginEarly():
@@ -98,7 +98,7 @@ func (d *decider) awaitTurn() bool {
 	default:
 		return true
 	}
-	if next.Revert { // It moves to the other queue when it no longer counts as one.
+	if d.isExempt() { // It may have to wait for more when the exemption ends.
 		d.wake(d.templateVersion().replacement(d.old.History).EndTime.Add(d.in.Rollout.Spec.RevertsWithin()))
 	}
 	if d.next = next; d.stage == v1alpha1.StageIdle {
@@ -175,7 +175,7 @@ func (o *observation) templateBlocker() *gate.Freeze {
 // templateFreeze returns the Freeze, window or predecessor that keeps the workload's template from beginning unless
 // it is expedited, or nil.
 func (o *observation) templateFreeze() *gate.Freeze {
-	if f := o.in.Fleet.NoStart; f != nil && !o.isRevert() && !o.templateVersion().isReturn(o.old.History) {
+	if f := o.in.Fleet.NoStart; f != nil && !o.isExempt() && !o.templateVersion().isReturn(o.old.History) {
 		return f
 	}
 	if !o.in.Fresh && len(o.in.Fleet.Predecessors) > 0 {

@@ -26,7 +26,7 @@ func (o *observation) harm() *gate.Gate {
 // ban returns the gate that keeps the canary from serving because it looks harmful or Weir cannot see it, or nil.
 func (o *observation) ban() *gate.Gate { return cmp.Or(o.harm(), o.unseenGate()) }
 
-// isBanned reports whether ban has a result.
+// isBanned reports whether ban has a result. It builds no text, because a decision asks often.
 func (o *observation) isBanned() bool { return o.harm() != nil || o.isUnseen() }
 
 // isShielded reports whether the canary must have no traffic because it is banned.
@@ -78,7 +78,7 @@ func (o *observation) isAccepted(f v1alpha1.Finding) bool {
 
 // plannedGates returns the result of gateStep for the terms that the current step asks for.
 func (o *observation) plannedGates() *gate.Step {
-	return o.gateStep(o.plan.terms(o.st, o.in.Rollout.Spec.Analysis, o.in.Target.Replicas))
+	return o.gateStep(o.terms())
 }
 
 // recordHarm begins the hold for a result of findHarm, or ends it if no analysis is enforced any more.
@@ -177,14 +177,23 @@ func (d *decider) awaitDecision() {
 		d.edit().Record.Asleep = false // A later loss of the stable pods is an outage.
 	}
 
+	d.stopDeadline()
+
 	isPreparing := d.waiting.Reason == WaitPin // Each new process fences the Services.
-	if d.stopDeadline(); d.isSuspended() || d.isWithheldByPolicy() && !isPreparing || d.waitsFor(WaitScaledToZero, WaitRejected) {
+	waitsForPolicy := d.isWithheldByPolicy() && !isPreparing
+	if d.isSuspended() || waitsForPolicy || d.waitsFor(WaitScaledToZero, WaitRejected) {
 		return
 	}
-	all := func(*v1alpha1.ClassApproval) bool { return true }
-	if d.approvals.Command(v1alpha1.ActionPromote) == nil || d.awaitClassGates(all) && d.awaitUnfrozen() {
-		d.awaitGate(g)
+
+	// If a person has decided already, show what delays the promotion.
+	if d.approvals.Command(v1alpha1.ActionPromote) != nil {
+		all := func(*v1alpha1.ClassApproval) bool { return true }
+		if !d.awaitClassGates(all) || !d.awaitUnfrozen() {
+			return
+		}
 	}
+
+	d.awaitGate(g)
 }
 
 // describeHarm adds who still reaches a canary that looks harmful.

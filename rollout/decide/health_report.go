@@ -20,6 +20,7 @@ func (h *serviceHealth) withCause(finding string) string {
 // degradedCondition returns the condition Degraded, or the zero value if the status has none.
 func (d *description) degradedCondition() metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodsUnavailable}
+	reason, message := d.failingCondition()
 	switch h := &d.health; {
 	case h.failing != "":
 		c.Reason, c.Message = v1alpha1.ReasonPodsFailing, h.failing
@@ -33,8 +34,8 @@ func (d *description) degradedCondition() metav1.Condition {
 		c.Message = h.withCause("Most pods are unavailable")
 	case d.isStableFailing():
 		c.Reason, c.Message = v1alpha1.ReasonStableFailing, d.stableFailureText()
-	case d.stage.GoesUp() && d.st.Release.StableFailing != "":
-		c.Reason, c.Message = v1alpha1.ReasonStableFailing, d.stableFailingText()
+	case reason != "":
+		c.Reason, c.Message = reason, message
 	case d.st.Release.Watch.StartTime != nil:
 		return d.watchCondition()
 	default:

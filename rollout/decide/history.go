@@ -32,6 +32,7 @@ func (d *draft) addHistory(result v1alpha1.ReleaseResult, message string) {
 		Core:        st.Record.Core,
 		VersionHash: st.Record.VersionHash,
 		ExpeditedBy: st.Release.ExpeditedBy,
+		GoesBack:    st.Release.GoesBack,
 		Revert:      st.Release.Revert,
 		Held:        result == v1alpha1.ResultSuperseded && isBlamed(st.Release.Gates),
 
@@ -59,6 +60,7 @@ func (d *draft) newRelease() {
 		ChangedBy:     words.Clip(t.ChangedBy, 253),
 		ReleaseChange: changeOf(t),
 		RestartAt:     st.Release.RestartAt,
+		Watch:         v1alpha1.WatchStatus{Degraded: d.stableFailure()},
 	}
 	st.Record.Core, st.Record.VersionHash, st.Workload.ManagedBy = t.Core, t.VersionHash, t.ManagedBy
 	st.Analysis, st.Exposure = v1alpha1.AnalysisStatus{}, v1alpha1.ExposureStatus{}
@@ -68,6 +70,7 @@ func (d *draft) newRelease() {
 // addUnreleasedHistory adds a history entry for a revision that became stable without a release.
 func (d *draft) addUnreleasedHistory(s *podGroup, bypassed bool, message string) {
 	d.newRelease()
+	d.st.Release.Watch = v1alpha1.WatchStatus{} // That was about the former stable version.
 	d.st.Canary.Revision, d.st.Record.Core, d.st.Record.VersionHash = s.Hash, s.Core, s.VersionHash
 	d.addHistory(v1alpha1.ResultPromoted, message)
 	d.st.History[0].Tag = "" // The images are those of the template, which may be newer.

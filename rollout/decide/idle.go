@@ -99,7 +99,7 @@ func (o *observation) mayPromoteAtZero() string {
 	switch {
 	case o.stable == nil:
 		return "nothing is left of the stable version"
-	case o.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote && (len(o.in.Fleet.Approvals) == 0 || o.isRevert()):
+	case o.in.Rollout.Spec.OnScaledToZero == v1alpha1.ZeroPromote && (len(o.in.Fleet.Approvals) == 0 || o.isExempt()):
 		return "spec.onScaledToZero is Promote"
 	default:
 		return ""
@@ -112,11 +112,13 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	last := d.lastServer()
 	d.recordTraffic()
 	st.Record.StableCore = cmp.Or(d.stable.orEmpty().Core, st.Record.StableCore)
-	before, isRevert, expedite := *st, d.isRevert(), d.approvals.NextExpedite()
+	before, expedite := *st, d.approvals.NextExpedite()
+	goesBack, isExempt := d.templateGoesBack(), d.isExempt()
 	st.Record.Early = d.in.Fresh && expedite == nil && d.mayBeginEarly()
 	d.newRelease()
 	d.approvals = gate.ApprovalsFor(subjectOf(d.in), nil)
-	st.Release.Revert = isRevert
+	st.Release.GoesBack = goesBack
+	st.Release.Revert = isExempt
 	d.noteRestart()
 	st.Release.Command, st.Release.Deadline = command, d.deadline
 	d.enter(v1alpha1.StageProgressing)
@@ -149,8 +151,10 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 		d.refresh()
 	}
 	how := "with " + words.Count(d.plan.count(), "step")
-	if isRevert {
+	if isExempt {
 		how = "as a revert that skips the steps"
+	} else if goesBack {
+		how = "as a revert that skips the steps, apart from approvals and smoke tests"
 	}
 	note := fmt.Sprintf("%s begins, %s; stable is %s", d.releaseTitle(), how, d.name(st.Stable.Revision))
 	if warning := words.NoAnalysis(d.in.Rollout); warning != "" {

@@ -84,6 +84,7 @@ func (o *observation) firstOpenStep(index int32) int32 {
 	if next.exposure(n, o.sharing) > o.st.Record.DesiredWeight {
 		ahead = o.asPassedAtWeight(next)
 	}
+	skipsSteps := shortcutOf(&o.st.Release, o.in.Rollout.Spec.Analysis) != shortcutNone
 	unmatched := slices.Clone(o.st.Release.PassedSteps)
 	for i := range index {
 		s := o.plan.at(i)
@@ -100,7 +101,8 @@ func (o *observation) firstOpenStep(index int32) int32 {
 		if isBehind {
 			unmatched = slices.Delete(unmatched, same, same+1)
 		}
-		if o.lacksNamedGate(s) || !isBehind && !covers(ahead) && !slices.ContainsFunc(o.st.Release.PassedSteps, covers) {
+		isCovered := isBehind || covers(ahead) || slices.ContainsFunc(o.st.Release.PassedSteps, covers)
+		if o.lacksNamedGate(s) || !isCovered && !skipsSteps {
 			return i
 		}
 	}

@@ -13,7 +13,7 @@ import (
 
 // templatePredecessor returns the predecessor that keeps the workload's template from beginning, or nil. It needs live reads.
 func (o *observation) templatePredecessor() *predecessor.Wait {
-	if len(o.in.Fleet.Predecessors) == 0 || o.isRevert() {
+	if len(o.in.Fleet.Predecessors) == 0 || o.isExempt() {
 		return nil
 	}
 	return o.predecessorOf(o.templatePushes())

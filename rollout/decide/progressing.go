@@ -43,9 +43,6 @@ func (d *decider) planProgressing() {
 		}
 		d.isPromotionDue = !d.needsClassApproval(v1alpha1.FullWeight)
 	}
-	if d.rolls && d.plan.isRevert && (!d.plan.hasRevertStep() || d.hasTooFewReplicas() || d.stableAvailable == 0) {
-		d.startPromotion("it is a revert", v1alpha1.CommandStatus{})
-	}
 	d.runSteps()
 }
 
@@ -56,6 +53,9 @@ func (d *decider) runSteps() {
 		case d.isWithheld():
 			d.awaitWithheld()
 			return
+		case d.maySkipStep():
+			d.advance()
+			continue
 		case d.isStopped():
 			d.awaitStopped()
 			return
@@ -98,6 +98,7 @@ func (d *decider) runStep() bool {
 			d.awaitSecondPod()
 		}
 		d.followReplicas()
+		d.takeOtherCallers()
 		d.startJobs() // Last, because a refused Job ends the reconcile.
 	}
 	return false
@@ -166,7 +167,7 @@ func (o *observation) exposedSeconds() int64 {
 	if r.VerifiedAt == nil {
 		return r.ExposedSeconds
 	}
-	if o.canary == nil || o.plan.terms(o.st, o.in.Rollout.Spec.Analysis, o.in.Target.Replicas).Require != "" || !o.isApplied() {
+	if o.canary == nil || o.terms().Require != "" || !o.isApplied() {
 		return 0
 	}
 	return int64(o.in.Now.Sub(r.VerifiedAt.Time).Seconds())
@@ -177,8 +178,10 @@ func (d *draft) ensureDeadline() {
 	if !d.stage.GoesUp() {
 		return
 	}
-	idle := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart() || d.isRejected() && d.available >= d.desiredSize() || d.isBanned()
-	if idle {
+
+	cannotStart := d.hasTooFewReplicas() || d.obstacle() != "" || d.awaitsStart()
+	lacksOnlyRoutes := d.isRejected() && d.available >= d.desiredSize()
+	if cannotStart || lacksOnlyRoutes || d.isBanned() {
 		d.stopDeadline()
 	} else if d.st.Release.Deadline == nil {
 		d.edit().Release.Deadline = d.deadline
@@ -198,21 +201,16 @@ func (d *draft) startClock() {
 
 // awaitGates evaluates the step's gates, starts its clock if needed, and reports whether all have passed.
 func (d *decider) awaitGates() bool {
-	terms := d.plan.terms(d.st, d.in.Rollout.Spec.Analysis, d.in.Target.Replicas)
-	if d.followsRevert() {
-		terms = terms.WithoutAnalysis()
-		terms.Hold = 0
-	}
-	usesAnalysis := terms.Require != "" || terms.NeedsSamples
-	if usesAnalysis && d.awaitOutage() {
+	terms := d.terms()
+	if terms.UsesAnalysis() && d.awaitOutage() {
 		terms = terms.WithoutAnalysis()
 		if terms.ReliesOnAnalysis {
 			terms.Hold, terms.Ungated = gate.ImpliedHold, "the analysis has no stable pod to compare with"
 		}
 	}
 	if d.st.Release.VerifiedAt == nil {
-		needsClock := terms.Hold > 0 || terms.Require != "" || terms.NeedsSamples || len(terms.Jobs) > 0
-		if !needsClock && d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) && d.harm() == nil {
+		needsPerson := !d.approvals.HaveAll(terms.Approvals, d.st.Release.Gates) || d.harm() != nil
+		if !terms.NeedsClock() && !needsPerson {
 			return !d.inPlace || d.awaitExposed() // The next step takes more stable pods.
 		}
 		if !d.awaitExposed() {
@@ -286,7 +284,10 @@ func (o *observation) nextStep() (index, weight int32) {
 	if weight > allowed.DesiredWeight && o.grows(now, weight) || now.rules.ID() != "" && now.rules.ID() != allowed.DesiredExtras {
 		return index, weight // An edited step is repeated with its new exposure.
 	}
-	return index + 1, max(o.plan.at(index+1).exposure(n, o.sharing), allowed.DesiredWeight)
+
+	index = o.nextStop(index + 1)
+
+	return index, max(o.plan.at(index).exposure(n, o.sharing), allowed.DesiredWeight)
 }
 
 // advance leaves the step, whose gates have passed.
@@ -294,10 +295,6 @@ func (d *decider) advance() {
 	if g := gate.Analysis(d.gates); g.IsUnproven() {
 		d.edit().Release.UnprovenSteps++
 		d.event(EventNormal, "Unproven", "RaiseExposure", fmt.Sprintf("Release %d: %s %s", d.st.Release.Number, d.stepText(), g.Message))
-	}
-	if d.followsRevert() {
-		d.event(EventNormal, "PredecessorReverted", "RaiseExposure",
-			fmt.Sprintf("Release %d: %s waits for no soak time or verdict, because a predecessor goes back too", d.st.Release.Number, d.stepText()))
 	}
 	d.gates = nil
 	d.passApprovals()
@@ -323,8 +320,11 @@ func (d *decider) advance() {
 	st.Release.StepIndex, st.Release.StepName = index, now.name
 	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, d.recordedClassGates(), d.deadline
 	d.recordGeneration()
-	d.event(EventNormal, "StepStarted", "RaiseExposure",
-		fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText()))
+	note := fmt.Sprintf("Release %d advances to %s with %s", d.st.Release.Number, d.stepText(), d.exposureText())
+	if s := d.shortcut(); s != shortcutNone {
+		note += ", because " + s.String()
+	}
+	d.event(EventNormal, "StepStarted", "RaiseExposure", note)
 }
 
 // grows reports whether a step changes the exposure. Without spec.traffic, only the pod count matters.
@@ -346,7 +346,12 @@ func (d *draft) finishSteps() {
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
 	}
-	d.startPromotion("its last step has passed", v1alpha1.CommandStatus{})
+
+	why := "its last step has passed"
+	if s := d.shortcut(); s != shortcutNone {
+		why = s.String()
+	}
+	d.startPromotion(why, v1alpha1.CommandStatus{})
 }
 
 func (d *draft) startPromotion(why string, command v1alpha1.CommandStatus) {
@@ -368,6 +373,7 @@ func (d *draft) enterAtFullWeight(stage v1alpha1.Stage) {
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
 		st.Release.Reversible = d.delay > 0 && !d.takesPlaces() && !d.handedOver
+		d.endStableFailure()
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.PassedSteps = nil, nil, nil
 	st.Release.Gates = gate.OverruledHarm(st.Release.Gates) // The analysis still reads the time of the hold.

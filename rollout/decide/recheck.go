@@ -43,6 +43,9 @@ func (o *observation) recheckOf(failure *gate.Verdict) v1alpha1.RecheckStatus {
 	if o.holdsFailedPods() {
 		return v1alpha1.RecheckStatus{} // The stable version does not return.
 	}
+	if o.stableFailure() != "" {
+		return v1alpha1.RecheckStatus{} // It would fail without an outage, too.
+	}
 	outages, _ := excusedReleases(o.st)
 	return gate.RecheckAfter(outages, failure, o.in.Now)
 }

@@ -236,15 +236,18 @@ func TestStableFailsInRestart(t *testing.T) {
 	for name, tc := range map[string]struct {
 		enforcement    v1alpha1.Enforcement
 		metric         string
+		approvals      []string
 		warns, replace bool
 	}{
-		"the stable pods are replaced":    {metric: "errors", warns: true, replace: true},
+		"the stable pods are replaced":    {metric: "errors", approvals: []string{"sre"}, warns: true, replace: true},
+		"nothing delays the shortcut":     {metric: "errors"},
 		"a report only warns":             {enforcement: v1alpha1.EnforcementReport, metric: "errors", warns: true},
 		"without proof, the steps decide": {},
 	} {
 		in := release(func(in *Input) {
 			st := &in.Rollout.Status
 			st.Release.StartTime, st.Release.RestartAt, st.Record.RestartDeferred = gate.Second(now.Add(-time.Minute)), gate.Second(now.Add(-time.Minute)), true
+			st.Release.PendingApprovals = tc.approvals
 			in.Rollout.Spec.Analysis = &v1alpha1.Analysis{Enforcement: tc.enforcement}
 			in.Restart = Restart{Pod: "old", PodReady: true, Ready: 10}
 			in.Verdict = &gate.Verdict{

@@ -103,22 +103,64 @@ func (o *observation) returnsInFreeze() bool {
 	return o.in.Fleet.NoStart != nil && v.isReturn(history) && v.replacement(history).ExpeditedBy == ""
 }
 
-// IsRevert reports whether the version with the given core hash is a revert, which skips the steps.
-func IsRevert(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
-	return version{core: core}.isRevert(rollout, now)
+// GoesBack reports whether the release of the version with the given core hash would be a revert, which skips the steps.
+func GoesBack(rollout *v1alpha1.Rollout, core string) bool {
+	return version{core: core}.isRevert(rollout.Status.History)
 }
 
-func (v version) isRevert(rollout *v1alpha1.Rollout, now time.Time) bool {
-	history := rollout.Status.History
-	h := v.replacement(history)
-	if h == nil || h.Revert || h.EndTime == nil || max(now.Sub(h.EndTime.Time), 0) >= rollout.Spec.RevertsWithin() || v.core == rollout.Status.Record.StableCore {
+// isRevert reports whether v was stable, and has neither failed since nor been reverted itself.
+func (v version) isRevert(history []v1alpha1.HistoryEntry) bool {
+	i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return v.isReplacedBy(&h) && changesVersion(h) })
+	if i < 0 || !v.goesBack(history) || history[i].IsRevert() || v.hasFailedSince(&history[i], history) {
 		return false
 	}
-	return !slices.ContainsFunc(history, func(later v1alpha1.HistoryEntry) bool {
+
+	// A revert of several versions has taken back all of them.
+	for j := range history[:i] {
+		later := &history[j]
+		if changesVersion(*later) && later.IsRevert() && v.isNewerThan(versionOf(later), history[j+1:]) {
+			return false
+		}
+	}
+
+	return true
+}
+
+// isNewerThan reports whether both versions have been replaced, and v more recently.
+func (v version) isNewerThan(other version, history []v1alpha1.HistoryEntry) bool {
+	own, others := v.replacement(history), other.replacement(history)
+
+	return own != nil && others != nil && own.Number > others.Number
+}
+
+// hasFailedSince reports whether a release of v has failed after the release h.
+func (v version) hasFailedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.HistoryEntry) bool {
+	return slices.ContainsFunc(history, func(later v1alpha1.HistoryEntry) bool {
 		return later.Number > h.Number && v.is(versionOf(&later)) && isFailure(later.Cause)
 	})
 }
 
-func (o *observation) isRevert() bool {
-	return o.templateVersion().isRevert(o.in.Rollout, o.in.Now) && o.pastFailure() == nil
+// templateGoesBack reports whether the release of the workload's template would be a revert. It needs live reads.
+func (o *observation) templateGoesBack() bool {
+	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st.History)
+
+	return isEarlier && o.pastFailure() == nil || o.isExempt()
+}
+
+// IsExempt reports whether spec.expedite.revertsWithin exempts the version with the given core hash from all gates.
+func IsExempt(rollout *v1alpha1.Rollout, core string, now time.Time) bool {
+	return version{core: core}.isExempt(rollout, now)
+}
+
+func (v version) isExempt(rollout *v1alpha1.Rollout, now time.Time) bool {
+	history := rollout.Status.History
+	h := v.replacement(history)
+	if h == nil || h.IsRevert() || h.EndTime == nil || max(now.Sub(h.EndTime.Time), 0) >= rollout.Spec.RevertsWithin() || v.core == rollout.Status.Record.StableCore {
+		return false
+	}
+	return !v.hasFailedSince(h, history)
+}
+
+func (o *observation) isExempt() bool {
+	return o.templateVersion().isExempt(o.in.Rollout, o.in.Now) && o.pastFailure() == nil
 }

@@ -56,6 +56,9 @@ func (o *observation) pins() (list []selector) {
 		if o.switched && b.Exists {
 			s.revision, isUnfenced = o.cappedPin(b), o.isUnfenced(b)
 		}
+		if b.Revision == o.st.Canary.Revision && o.maySelectCanary(b) {
+			s.revision = b.Revision
+		}
 		isFence := isUnfenced && s.revision == b.Revision
 		s.isStale, s.isBlocked = b.Outdated || isUnfenced, s.revision == base && !isFence && !o.mayPinToBase(b)
 		list = append(list, s)
@@ -99,7 +102,7 @@ func (o *objects) isRunByWeir(revision string) bool {
 // pinnedGoal returns the goal that the user's Services and their EndpointSlices are pinned.
 func (o *observation) pinnedGoal() goal {
 	g := goal{services: o.pins(), awaitsEndpoints: true, why: whyPinned}
-	if !o.switched {
+	if !o.switched && !slices.ContainsFunc(o.userServices, o.maySelectCanary) {
 		g.version = o.baseText()
 	}
 	switch b := find(o.userServices, (*Backend).isMissing); {

@@ -67,16 +67,21 @@ func (d *description) hasStaleShares() bool {
 		return c.Size != d.st.Canary.Replicas && !d.stage.GoesUp() || c.Available != d.st.Canary.AvailableReplicas ||
 			d.waiting.Reason != WaitPods && d.shares().Configured != d.st.Exposure.Configured
 	}
-	lasts := d.st.Release.VerifiedAt != nil || d.isBanned() || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
 	if !d.stage.GoesUp() {
 		return false
 	}
 
+	lasts := d.st.Release.VerifiedAt != nil || d.isBanned() || d.waitsFor(WaitRejected, WaitProblem, WaitPaused, WaitTemplate)
 	was, is := d.st.Exposure, d.shares()
-	if !d.routed {
-		// The status update of a decrease precedes the writes to Services and pods, and so has the old share.
-		return (d.switched && lasts || d.st.Record.Lowered) && was.Configured != is.Configured
+
+	switch {
+	case d.routed:
+	case d.st.Record.Lowered: // The status update of a decrease precedes the writes to Services and pods.
+		return was.Configured != is.Configured
+	default:
+		return d.switched && lasts && was.Configured != is.Configured
 	}
+
 	if !lasts {
 		return false
 	}

@@ -29,7 +29,7 @@ func (o *observation) needsSlot(isRevert bool) bool {
 func (o *observation) mayPassSlotOn(isRevert bool) bool {
 	r := &o.old.Release
 	usesSlot := r.Stage.UnderWay() && !o.old.Record.SlotReleased && r.ExpeditedBy == "" && o.hasSlotTimeLeft()
-	return usesSlot && r.Revert == isRevert && o.old.Class.Name == o.in.Fleet.Class.Name
+	return usesSlot && r.IsRevert() == isRevert && o.old.Class.Name == o.in.Fleet.Class.Name
 }
 
 // hasSlotTimeLeft reports whether the recorded release, and those that it inherited its slot from, have had
@@ -46,7 +46,7 @@ func (o *observation) hasSlotTimeLeft() bool {
 // hasSlot reports whether the running release has a slot, or may take one.
 func (o *observation) hasSlot() bool {
 	f, r := &o.in.Fleet, &o.st.Release
-	return !o.st.Record.SlotReleased || f.Limit == 0 && !o.hasClassProblem() || f.isReserved(r.Revert) || r.ExpeditedBy != ""
+	return !o.st.Record.SlotReleased || f.Limit == 0 && !o.hasClassProblem() || f.isReserved(r.IsRevert()) || r.ExpeditedBy != ""
 }
 
 // lacksSlot reports whether the running release has to get a slot before it goes on.

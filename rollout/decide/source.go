@@ -33,7 +33,7 @@ func (o *observation) lacksSource() bool {
 // templateNeedsSource reports whether the workload's template has to wait for the source. It needs live reads.
 func (o *observation) templateNeedsSource() bool {
 	isRestart := o.in.Target.version() == o.stableVersion()
-	goesBack := o.isRevert() || o.templateVersion().isReturn(o.old.History)
+	goesBack := o.templateGoesBack() || o.templateVersion().isReturn(o.old.History)
 	return o.lacksSource() && !isRestart && !goesBack && o.approvals.NextPromote() == nil
 }
 
@@ -41,7 +41,7 @@ func (o *observation) templateNeedsSource() bool {
 // has begun at zero replicas, or ahead of an approval or a predecessor.
 func (o *observation) sourceFreeze() *gate.Freeze {
 	isRestart := releaseVersion(&o.st.Record) == o.stableVersion()
-	if !o.lacksSource() || isRestart || o.approvals.Command(v1alpha1.ActionPromote) != nil {
+	if !o.lacksSource() || isRestart || o.st.Release.IsRevert() || o.approvals.Command(v1alpha1.ActionPromote) != nil {
 		return nil
 	}
 	return o.in.DownSource.freeze()

@@ -2,38 +2,130 @@ package decide
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 // stableProofTime is how long a new step has to prove again that the stable version fails.
 const stableProofTime = 5 * time.Minute
 
-// followStableFailing warns that only the stable version fails, for as long as it does. It changes no gate. A
-// failure that ends with a restart is left to reportStableFailure.
+// A failure of the stable version outlasts the releases that do not end it. status.release.stableFailing has the
+// proof that the new version does better, which lets that take a shortcut. status.release.watch.degraded has what was
+// known before the release. If the release is not promoted, the watch goes on from either.
+
+// followStableFailing records that only the stable version fails, for as long as it does. A failure that Weir ends by
+// restarting the stable pods is left to reportStableFailure.
 func (d *draft) followStableFailing() {
-	switch v, r := d.stepVerdict(), &d.st.Release; {
-	case !d.stage.GoesUp() || r.StableFailure != "" || d.hasStableRecovered():
-		if r.StableFailing != "" {
-			d.edit().Release.StableFailing = ""
-		}
+	r := &d.st.Release
+
+	switch {
+	case !d.stage.GoesUp():
+	case d.hasStableRecovered():
+		d.forgetStableFailure()
 	case d.in.IsPruned: // The warning would repeat in each reconcile.
-	case r.StableFailing == "" && blamesStable(v):
+	case r.StableFailing == "" && r.StableFailure == "" && blamesStable(d.stepVerdict()):
 		d.edit().Release.StableFailing = d.stableFinding()
-		d.event(EventWarning, v1alpha1.ReasonStableFailing, "Observe", d.stableFailingText()+". The release keeps its steps and approvals. If it is the fix, "+
-			words.Command("promote", d.reference())+" skips them")
+		d.event(EventWarning, v1alpha1.ReasonStableFailing, "Observe", sentences(d.stableFailingText(), d.stableFailingOutcome()))
 	}
 }
 
-// hasStableRecovered reports whether the analysis has had time and data to show that stable fails alone, and does not.
+// stableFailingOutcome says what a failure of only the stable version means for the release.
+func (o *observation) stableFailingOutcome() string {
+	if o.in.Rollout.Spec.Analysis.Reports() {
+		return "The analysis only reports, so the release keeps its steps. If it is the fix, " + words.Command("promote", o.reference()) + " skips them"
+	}
+
+	return "Below 100%, the release now waits only for its approvals and smoke tests"
+}
+
+// stableFailure describes how the stable version is known to fail, or is empty.
+func (o *observation) stableFailure() string {
+	return cmp.Or(o.st.Release.StableFailing, o.st.Release.Watch.Degraded)
+}
+
+func (d *draft) forgetStableFailure() {
+	if d.stableFailure() == "" {
+		return
+	}
+
+	r := &d.edit().Release
+	r.StableFailing = ""
+	r.Watch.Degraded = ""
+}
+
+// endStableFailure records that the new version replaces the stable one. If a revert has not helped, the service stays degraded.
+func (d *draft) endStableFailure() {
+	if !d.st.Release.IsRevert() || !isFailing(d.verdict) {
+		d.forgetStableFailure()
+	}
+}
+
+func isFailing(v *gate.Verdict) bool { return v != nil && v.IsFailing }
+
+// resumeWatch has the watch follow a failure of the stable version, once no release runs any more.
+func (d *draft) resumeWatch() {
+	failure := d.stableFailure()
+	if failure == "" || d.stage.UnderWay() || d.st.Release.Watch.StartTime != nil && d.st.Release.StableFailing == "" {
+		return
+	}
+
+	r := &d.edit().Release
+	r.StableFailing = ""
+	r.Watch = v1alpha1.WatchStatus{StartTime: micro(d.in.Now), Degraded: failure}
+}
+
+// hasStableRecovered reports whether the analysis has had time and data to show that stable fails, and does not.
 func (o *observation) hasStableRecovered() bool {
 	v := o.verdict
-	if v == nil || v.StableFails != "" || v.Value != v1alpha1.VerdictPass && v.Value != v1alpha1.VerdictNoFailure {
-		return o.in.Rollout.Spec.Analysis == nil
+
+	switch {
+	case o.in.Rollout.Spec.Analysis == nil:
+		return true
+	case v == nil, v.StableFails != "", v.IsStableFailing:
+		return false
+	case v.Value != v1alpha1.VerdictPass && v.Value != v1alpha1.VerdictNoFailure:
+		return false
+	case AllowedWeight(o.st) == v1alpha1.FullWeight:
+		return false // A version without traffic shows nothing.
+	default:
+		return o.stepVerdict() != nil && v.WindowEnd.Sub(v.StepStart) >= stableProofTime
 	}
-	return o.isShielded() || o.stepVerdict() != nil && v.WindowEnd.Sub(v.StepStart) >= stableProofTime
+}
+
+// isServedByCanary reports whether the new version has taken all traffic from the stable one, and does not fail it.
+func (o *observation) isServedByCanary() bool {
+	if !o.stage.GoesUp() || o.available == 0 || isFailing(o.verdict) {
+		return false
+	}
+
+	switch {
+	case o.routed:
+		return o.in.Route != nil && o.in.Route.Weight == v1alpha1.FullWeight
+	case o.switched:
+		return AllowedWeight(o.st) == v1alpha1.FullWeight && o.isSwitched()
+	default:
+		return o.stateful && o.available >= o.in.Target.Replicas
+	}
+}
+
+// failingCondition returns the reason and the message of Degraded for a failure that a release has yet to end.
+func (o *observation) failingCondition() (reason, message string) {
+	r := &o.st.Release
+
+	switch {
+	case !o.stage.UnderWay(), o.isServedByCanary():
+		return "", ""
+	case r.StableFailing != "" && o.stage.GoesUp():
+		return v1alpha1.ReasonStableFailing, o.stableFailingText()
+	case o.stableFailure() != "":
+		return v1alpha1.ReasonWorseThanBefore, "The service is still degraded: " + strings.TrimSuffix(o.stableFailure(), ".")
+	default:
+		return "", ""
+	}
 }
 
 // stableFinding compares the versions in the metric in which only stable fails.
@@ -47,10 +139,11 @@ func (o *observation) stableFailingText() string {
 }
 
 // reportStableFailure warns, once per release, that the stable pods fail while restarted ones do not. That proves
-// that they need the restart, so it no longer waits for the steps, unless the analysis only reports.
+// that they need the restart. If its release cannot take a shortcut to all traffic, Weir replaces them itself, unless
+// the analysis only reports.
 func (d *draft) reportStableFailure() {
 	r := &d.st.Release
-	isPending := r.RestartAt != nil && (!d.st.Record.RestartDeferred || d.isRestartInSteps())
+	isPending := r.RestartAt != nil && (!d.st.Record.RestartDeferred || d.isRestartInSteps() && !d.hasFreeWay())
 	if !d.stage.GoesUp() || !blamesStable(d.verdict) || !isPending || r.StableFailure != "" {
 		return
 	}
@@ -60,6 +153,13 @@ func (d *draft) reportStableFailure() {
 		st.Record.RestartDeferred = false
 	}
 	d.event(EventWarning, v1alpha1.ReasonStableFailing, "Restart", d.stableFailureText()+". "+d.stableFailureRemedy())
+}
+
+// hasFreeWay reports whether a shortcut would bring the release to all traffic without a person.
+func (o *observation) hasFreeWay() bool {
+	needsPerson := len(o.st.Release.PendingApprovals) > 0 || o.isSuspended() || o.isBanned()
+
+	return !needsPerson && o.freeze() == nil && !o.in.Rollout.Spec.Analysis.Reports()
 }
 
 // isStableFailing reports whether pods that were found to fail have yet to be replaced.

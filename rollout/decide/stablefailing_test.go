@@ -13,6 +13,7 @@ import (
 // TestStableFailing checks that a release is Degraded, with one warning, for as long as only stable fails.
 func TestStableFailing(t *testing.T) {
 	in := analyzed(10*time.Minute, v1alpha1.Analysis{}, gate.Verdict{Metrics: []v1alpha1.MetricStatus{{Name: "errors", CanaryValue: "0%", StableValue: "51%"}}})
+	in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "lead"}}} // It keeps the release at its step.
 	for _, tc := range []struct {
 		name, metric      string
 		value             v1alpha1.VerdictValue

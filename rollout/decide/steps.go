@@ -26,10 +26,8 @@ type step struct {
 type plan struct {
 	steps []v1alpha1.Step
 	sharing
-	// isRevert reduces the plan to one step at full weight, without gates.
-	isRevert bool
-	// isDelayed is true if there is a propagation delay.
-	isDelayed bool
+	// isExempt removes the gates from all steps. See shortcutExempt.
+	isExempt bool
 }
 
 // sharing is how the two versions share the traffic.
@@ -67,7 +65,7 @@ func (p plan) with(capacity v1alpha1.CapacityType) plan {
 
 // in returns the plan for a particular release.
 func (p plan) in(st *v1alpha1.RolloutStatus) plan {
-	p.isRevert, p.replicas = st.Release.Revert && st.Release.Stage != v1alpha1.StageIdle, st.Record.Replicas
+	p.isExempt, p.replicas = shortcutOf(&st.Release, nil) == shortcutExempt, st.Record.Replicas
 	if stage := st.Release.Stage; stage.UnderWay() || stage == v1alpha1.StageAborted {
 		return p.with(st.Record.Capacity)
 	}
@@ -100,24 +98,19 @@ func (p plan) ramp() (weights [rampLength]int32, count int32) {
 	return weights, count
 }
 
-// hasRevertStep reports whether a revert replaces some pods before its rolling update, so that a load
-// balancer can begin to use them.
-func (p plan) hasRevertStep() bool { return p.isRevert && p.isDelayed && p.rolls && p.inPlace }
-
 // at returns step i, or the last step if an edit has left i out of range.
 func (p plan) at(i int32) step {
 	n := int32(len(p.steps))
 	switch i = max(i, 0); {
-	case p.hasRevertStep():
-		return step{weight: lastBeforeUpdate}
-	case p.isRevert:
 	case n == 0:
 		weights, count := p.ramp()
 		return step{weight: weights[min(i, count-1)]}
-	case i < n:
-		return written(&p.steps[i])
-	case p.count() == n:
-		return written(&p.steps[n-1])
+	case i < n, p.count() == n:
+		s := written(&p.steps[min(i, n-1)])
+		if p.isExempt {
+			s.gates = v1alpha1.Gates{}
+		}
+		return s
 	}
 	full := intstr.FromString("100%")
 	return step{weight: v1alpha1.FullWeight, replicas: &full, appended: true}
@@ -127,8 +120,6 @@ func (p plan) at(i int32) step {
 func (p plan) count() int32 {
 	n := int32(len(p.steps))
 	switch {
-	case p.isRevert:
-		return 1
 	case n == 0:
 		_, count := p.ramp()
 		return count
@@ -203,11 +194,8 @@ func (s step) isFull(shielded bool) bool {
 		!shielded && s.replicas != nil && s.replicas.Type == intstr.String && s.replicas.StrVal == "100%"
 }
 
-// terms returns what the current step waits for.
+// terms returns what the current step waits for, unless the release takes a shortcut.
 func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n int32) gate.Terms {
-	if p.isRevert {
-		return gate.Terms{}
-	}
 	s, exposure := p.at(st.Release.StepIndex), gate.Nobody
 	if s.exposure(n, p.sharing) > 0 || s.rules.ID() != "" {
 		exposure = gate.Partial
@@ -233,7 +221,7 @@ func (p plan) terms(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n i
 func (p plan) canaryOf(st *v1alpha1.RolloutStatus, n int32) gate.Canary {
 	index, weight := st.Release.StepIndex, st.Record.DesiredWeight
 
-	// A restart or a revert brings a version that has served users before, and may be urgent.
+	// A restart brings a version that has served users before, and may be urgent. So does a revert that takes all steps.
 	isRestart := st.Record.Core != "" && st.Record.Core == st.Record.StableCore
 	hasServed := isRestart || recordedVersion(st).goesBack(st.History)
 
@@ -248,7 +236,9 @@ func (p plan) canaryOf(st *v1alpha1.RolloutStatus, n int32) gate.Canary {
 
 // Terms returns what the current step of a Rollout waits for, given the workload's replicas.
 func Terms(rollout *v1alpha1.Rollout, replicas int32, provider v1alpha1.TrafficProvider) gate.Terms {
-	return planOf(&rollout.Spec, provider).in(&rollout.Status).terms(&rollout.Status, rollout.Spec.Analysis, replicas)
+	st, analysis := &rollout.Status, rollout.Spec.Analysis
+
+	return planOf(&rollout.Spec, provider).in(st).shortTerms(shortcutOf(&st.Release, analysis), st, analysis, replicas)
 }
 
 // Exposure is the traffic and the pods that a step gives the canary.

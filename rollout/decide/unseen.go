@@ -40,9 +40,13 @@ func (d *draft) followSamples() {
 	}
 }
 
-// noticeUnseen records that the canary is unseen, if the step's verdict says so.
+// noticeUnseen records that the canary is unseen, if the verdict says so.
 func (d *draft) noticeUnseen() {
 	v := d.stepVerdict()
+	if d.servesBeforeStep() {
+		v = d.verdict
+	}
+
 	if v == nil || v.Samples != evidence.SamplesUnseen || d.mayServeUnseen() || d.harm() != nil {
 		return
 	}
@@ -55,6 +59,18 @@ func (d *draft) noticeUnseen() {
 		d.st.Release.Number, d.stepText(), v.Message))
 }
 
+// servesBeforeStep reports whether the canary serves while its step cannot begin, which may last. The verdict gives no
+// grace period then, so a canary whose first pods are merely starting does not count.
+func (o *observation) servesBeforeStep() bool {
+	if o.st.Release.VerifiedAt != nil || o.st.Record.Lowered || o.available == 0 {
+		return false
+	}
+
+	isGrowing := o.st.Release.StepIndex > 0 && o.available < o.requiredSize()
+
+	return isGrowing || o.obstacle() != "" || o.isStopped()
+}
+
 // mayServeUnseen reports whether the release does not depend on the canary's samples.
 func (o *observation) mayServeUnseen() bool {
 	analysis := o.in.Rollout.Spec.Analysis
@@ -64,7 +80,7 @@ func (o *observation) mayServeUnseen() bool {
 
 	isOutage := o.fallback() == fallbackCanary || o.isStableDown() && !o.awaitsStart()
 
-	return isOutage || o.plan.isRevert || o.followsRevert()
+	return isOutage || o.st.Release.IsRevert()
 }
 
 // awaitSamples reports whether an unseen canary has samples by now, or is due for another try.
@@ -98,7 +114,7 @@ func (o *observation) unseenDeadline() time.Time {
 		return time.Time{}
 	}
 
-	terms := o.plan.terms(o.st, o.in.Rollout.Spec.Analysis, o.in.Target.Replicas)
+	terms := o.terms()
 	if terms.OnMissingData != v1alpha1.HoldActionRollback {
 		return time.Time{}
 	}

@@ -58,14 +58,34 @@ func (m monitor) watch() {
 		}
 		m.edit().Release.Watch.Degraded = words.Clip(finding, maxFinding)
 		m.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", m.degradedText())
-	case w.Degraded != "" && gate.HasRecovered(v):
+	case w.Degraded != "" && m.hasRecovered(v):
 		m.edit().Release.Watch.Degraded = ""
 		m.event(EventNormal, "Recovered", "Observe", m.title(m.st.Stable.Revision)+" does as well as the version before it again")
 	}
 	m.wake(until)
 }
 
+// hasRecovered reports whether a degraded service does well again. The past that it is compared with may include a
+// failure that began before the latest release.
+func (o *observation) hasRecovered(v *gate.Verdict) bool {
+	isPastSuspect := IsWatchResumed(o.st) || o.st.Release.IsRevert()
+	if isPastSuspect && isFailing(v) {
+		return false
+	}
+
+	return gate.HasRecovered(v)
+}
+
+// IsWatchResumed reports whether the watch follows a stable version that the latest release has not replaced.
+func IsWatchResumed(st *v1alpha1.RolloutStatus) bool {
+	return st.Release.Watch.StartTime != nil && len(st.History) > 0 && st.History[0].Result != v1alpha1.ResultPromoted
+}
+
 func (o *observation) degradedText() string {
+	if IsWatchResumed(o.st) {
+		return fmt.Sprintf("The service is degraded with stable %s: %s", o.name(o.st.Stable.Revision), strings.TrimSuffix(o.st.Release.Watch.Degraded, "."))
+	}
+
 	return fmt.Sprintf("The service has degraded since %s was promoted: %s", o.name(o.st.Stable.Revision), strings.TrimSuffix(o.st.Release.Watch.Degraded, ".")) + o.goBackText()
 }
 
@@ -73,7 +93,7 @@ func (o *observation) degradedText() string {
 func (o *observation) goBackText() string {
 	remedy := "run " + words.Command("undo", o.reference())
 	switch tool, h := o.st.Workload.ManagedBy, o.st.History; {
-	case len(h) > 0 && (h[0].Revert || h[0].Core == h[0].ReplacedCore):
+	case len(h) > 0 && (h[0].IsRevert() || h[0].Core == h[0].ReplacedCore):
 		return "" // After a revert or a restart, there is no better version to go back to.
 	case tool.SyncsFromGit():
 		remedy = "revert the change in Git"

@@ -140,7 +140,7 @@ func (v *View) addRecovery(r *v1alpha1.Rollout) {
 		}
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
-	case end == nil, end.Replaced == "", end.Revert, end.Core == end.ReplacedCore: // There is no better version.
+	case end == nil, end.Replaced == "", end.IsRevert(), end.Core == end.ReplacedCore: // There is no better version.
 	case v.Release.Watch.StartTime == nil && !decide.IsPromotionWatched(r, v.now) && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.
 	case tool.SyncsFromGit():
 		v.addNote("If " + v.Stable + " is the cause, revert the change in Git.")
@@ -274,7 +274,7 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 		v.add(revert(r))
 	}
 	v.addAcceptance("If the difference is on purpose")
-	switch h := decide.Replacement(v.History, r.Status.Record.Core); {
+	switch {
 	case v.WaitsForSource():
 		v.addPromotion("To release it to all users without metrics", "")
 	case v.Wait.Reason == v1alpha1.WaitScaledToZero && v.Release.Stage.GoesUp() && r.Status.Stable.Replicas == 1:
@@ -287,8 +287,8 @@ func (v *View) addOptions(r *v1alpha1.Rollout) {
 		v.addPromotion("To end the split by skipping the remaining steps and their approvals", "")
 	case v.looksHarmful():
 		v.addRarePromotion("To accept it and also skip the remaining steps and their approvals", v.FindingGate() != "")
-	case h != nil && !h.Revert && !v.Release.Revert:
-		v.addPromotion("This version was stable before. To go back to it now", "With spec.expedite.revertsWithin, a revert skips the steps by itself.")
+	case v.Release.GoesBack && v.Wait.Reason == v1alpha1.WaitApproval:
+		v.addPromotion("This version was stable before. To go back to it now", "With spec.expedite.revertsWithin, a revert skips its approvals by itself.")
 	default:
 		v.addRarePromotion("To skip the remaining steps", v.Wait.Reason != v1alpha1.WaitTimedOut)
 	}

@@ -17,6 +17,8 @@ func (v *View) impact() string {
 	switch verdict := v.Analysis.Verdict; {
 	case v.Health != Healthy && v.Release.StableFailing != "" && v.Release.Stage.GoesUp():
 		return "Affected: the stable version fails their requests."
+	case v.Health != Healthy && v.Release.Watch.Degraded != "" && !v.isPromoted():
+		return "Affected: the stable version was degraded before this release, and still serves them."
 	case v.Health != Healthy:
 		return "Probably affected: the service is not healthy."
 	case v.State == v1alpha1.ReasonKnownBad, v.rollout != nil && v.rollout.Status.Stable.FailedBefore:
@@ -65,4 +67,11 @@ func (s *Subject) mayServe() bool {
 		return true // The share counts only available pods, and others may work too.
 	}
 	return st.Exposure.Configured != "0%" || st.Exposure.Accepted != "0%"
+}
+
+// isPromoted reports whether the latest release has ended with a promotion.
+func (s *Subject) isPromoted() bool {
+	end := s.Ending()
+
+	return end != nil && end.Result == v1alpha1.ResultPromoted
 }

@@ -76,7 +76,7 @@ func (s *Subject) headline(event v1alpha1.ReleaseEvent, about string) string {
 			return "is no longer managed by Weir"
 		case alert == v1alpha1.ReasonServiceDown:
 			return "is down"
-		case alert == AlertDegraded && s.Release.Watch.Degraded != "":
+		case alert == AlertDegraded && s.Release.Watch.Degraded != "" && s.isPromoted():
 			return fmt.Sprintf("does worse since release %d was promoted", s.Release.Number)
 		case alert == AlertDegraded:
 			return "is degraded"

@@ -57,10 +57,7 @@ func replicas(r *v1alpha1.Rollout) int32 {
 
 // exposures returns the exposure of each step, or nil if the steps may be those of an unreadable class.
 func exposures(s *Subject, r *v1alpha1.Rollout) []decide.Exposure {
-	switch {
-	case s.Release.Revert:
-		return []decide.Exposure{{Name: "revert", Weight: v1alpha1.FullWeight, Pods: replicas(r)}}
-	case r.Status.Class.Name != "" && s.Class == nil && len(r.Spec.Steps) == 0:
+	if r.Status.Class.Name != "" && s.Class == nil && len(r.Spec.Steps) == 0 {
 		return nil
 	}
 	spec := r.Spec

@@ -141,7 +141,7 @@ func (s *Subject) CanBePlanned() bool { return s.Release.RequestsPerHour > 0 && 
 // awaitsVerdicts reports whether the steps of a Rollout's release are known, and wait for its analysis.
 func (s *Subject) awaitsVerdicts() bool {
 	r := s.rollout
-	return r != nil && s.Release.Stage == v1alpha1.StageProgressing && !s.Release.Revert &&
+	return r != nil && s.Release.Stage == v1alpha1.StageProgressing && !s.Release.IsRevert() && s.Release.StableFailing == "" &&
 		r.Spec.Analysis != nil && !r.Spec.Analysis.Reports() && len(exposures(s, r)) > 0
 }
 

@@ -63,8 +63,10 @@ func TestSteps(t *testing.T) {
 		"+1%, !5%, 25%, 50%, 100%":    inState(v1alpha1.ReasonHeld),
 		"+1%, x5%, 25%, 50%, 100%":    fails,
 		"+1%, +5%, +25%, +50%, +100%": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Release.Stage = v1alpha1.StagePromoting },
-		">100% revert":                func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Release.Revert = true },
-		"":                            func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Class.Name = "unreadable" },
+		"+1%, +5%, +25%, +50%, >100%": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) {
+			st.Release.Revert, st.Release.StepIndex = true, 4
+		},
+		"": func(_ *v1alpha1.RolloutSpec, st *v1alpha1.RolloutStatus) { st.Class.Name = "unreadable" },
 		"+1%, >5%, 25%, 50%, 100%": func(spec *v1alpha1.RolloutSpec, _ *v1alpha1.RolloutStatus) {
 			spec.Capacity = &v1alpha1.Capacity{Type: v1alpha1.CapacityReplace}
 		},

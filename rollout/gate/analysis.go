@@ -284,7 +284,10 @@ func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, begin time.Time) bool {
 		// Keep the reason recorded at the timeout, because every later estimate is past due.
 		return lacked == v1alpha1.GateFewRequests
 	}
-	return v.SoonestPass.After(begin.Add(s.Terms.Patience)) || !s.Now.Before(due) && v.PassAt.After(due)
+
+	isLate := !s.Now.Before(due) && (v.PassAt.After(due) || v.MissingUsers > 0)
+
+	return v.SoonestPass.After(begin.Add(s.Terms.Patience)) || isLate
 }
 
 // passUnproven passes the gate without a verdict after a soak time with metrics of at least ImpliedHold.

@@ -136,3 +136,9 @@ func (t Terms) WithoutAnalysis() Terms {
 
 	return t
 }
+
+// UsesAnalysis reports whether the step waits for anything that metrics show.
+func (t Terms) UsesAnalysis() bool { return t.Require != "" || t.NeedsSamples }
+
+// NeedsClock reports whether the step has a gate that counts from the time at which its exposure is verified.
+func (t Terms) NeedsClock() bool { return t.Hold > 0 || t.UsesAnalysis() || len(t.Jobs) > 0 }

@@ -88,10 +88,10 @@ type state struct {
 func stateOf(status *v1alpha1.RolloutStatus) state {
 	s := state{class: status.Class.Name}
 	if r := &status.Release; r.Stage.UnderWay() && !status.Record.SlotReleased {
-		s.uses = kindOf(r.Revert)
+		s.uses = kindOf(r.IsRevert())
 	}
 	if at := status.Record.SlotRequestTime; at != nil {
-		s.waits, s.since = kindOf(status.Release.Revert), at.UnixMicro()
+		s.waits, s.since = kindOf(status.Release.IsRevert()), at.UnixMicro()
 	}
 	if n := &status.Next; n.Reason == v1alpha1.ReasonQueued && n.Since != nil {
 		s.waits, s.since = kindOf(n.Revert), n.Since.UnixMicro()

@@ -71,6 +71,8 @@ type Config struct {
 	Unconfirmed bool
 	// Blindness is the percentage of faults that keep the canary from being scraped, or users from coming.
 	Blindness int
+	// Incidents is the percentage of faults that let the stable version fail, or revert it.
+	Incidents int
 	// Few gives the canary too few requests for a verdict.
 	Few bool
 	// Idle gives the canary no work while stable pods have some. NoMetrics means that neither version

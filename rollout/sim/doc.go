@@ -19,7 +19,7 @@
 //	H9   W  a step with an enforced analysis ends only on a sufficient verdict, or as unproven
 //	H11  W  an approval gate passes only with Approvals for this release and gate
 //	H12  S  every backend with weight, in a route or the data plane, exists and has replicas
-//	H13  S  unrouted callers do not reach the canary before the adoption
+//	H13  S  unrouted callers do not reach the canary before the adoption, or before a revert or a fix has the full weight
 //	H14  W  the workload is resumed only at a template that may run
 //	H15  W  the cause of a rollback really occurred, and is never a report-only analysis
 //	H16  W  the progress deadline never fires early, during a pause or at zero replicas
@@ -41,7 +41,7 @@
 //	H30  W  if no stable version is recorded, the workload is not resumed while an older version
 //	        serves or was restored while held (reported as H14)
 //	H31  W  a failed version starts again only after a retry or an outage, also with other restart marks or informational labels
-//	H32  W  a revert skips the steps only if its version was recently stable, and was neither
+//	H32  W  a revert skips its approvals only if its version was recently stable, and was neither
 //	        rolled back nor replaced by a revert
 //	H33  W  a failure is attributed to an outage only if stable also failed, and only once
 //	H34  S  once the adoption starts, no request reaches the old version, except after a rolling update
@@ -103,6 +103,10 @@
 //	NoPromotionWithoutUsers        W  a version gets all traffic after a smaller share, or is promoted, only once it has served users
 //	NoStepEndsUnseen               W  a step with traffic ends only while the analysis has samples of the canary
 //	UnscrapedCanaryHasNoTraffic    S  at rest, a canary has no traffic while only stable is scraped, and has it back afterward
+//	OnlyRevertsSkipSteps           W  a release counts as a revert only if its version was stable and was not reverted, or follows a predecessor
+//	PreviousVersionIsRevert        W  the release of the previous stable version counts as a revert
+//	RevertWaitsForNoMetrics        W  a revert waits for no metrics, and for no soak time while stable has traffic
+//	DegradedUntilServed            W  once a release has shown that stable fails, the Rollout is Degraded while users get it
 //	NoVersionStartsBlind           W  while the MetricSource is down and stable serves, no new version may get its first requests unless a user insists
 //	UrgentVersionsNeedNoSource     W  no revert, no restart and no version of a service that is down waits for the MetricSource
 //	NoWriteOverloadsPods           W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go

@@ -307,6 +307,7 @@ type environment struct {
 	quality   [maxTemplates + 1]quality
 	metricsUp bool
 	sight     sight
+	incident  incident
 	// hasOutage makes every version fail its analysis.
 	hasOutage bool
 	// pruned marks the templates whose ConfigMap is deleted. pruning is true while a prune is pending.

@@ -212,7 +212,7 @@ func (env *environment) decideWithSlot(in *decide.Input) decide.Decision {
 		return d
 	}
 	queued := statusAfter(in, &d)
-	revert := queued.Next.Revert || isProgressing(queued) && queued.Release.Revert
+	revert := queued.Next.Revert || isProgressing(queued) && queued.Release.IsRevert()
 	in.Fleet.HasSlot, in.Fleet.HasRevertSlot = !revert && !env.fleet.full, revert && !env.fleet.revertsFull
 	if !in.Fleet.HasSlot && !in.Fleet.HasRevertSlot {
 		return d

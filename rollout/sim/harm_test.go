@@ -118,7 +118,7 @@ func (env *environment) suspect(v *gate.Verdict, st *v1alpha1.RolloutStatus) {
 func (env *environment) checkDoubt(in *decide.Input, d *decide.Decision) {
 	v, old, now := in.Verdict, &in.Rollout.Status, statusAfter(in, d)
 	if v == nil || v.Doubt == "" || v.Release != old.Release.Number || v.Revision != old.Canary.Revision || !isCurrentDoubt(v, old) ||
-		d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead || now.Release.Number != v.Release || stageOf(now) != v1alpha1.StageProgressing || now.Release.Revert {
+		d.ReadLive || d.Waiting.Reason == decide.WaitNewerRead || now.Release.Number != v.Release || stageOf(now) != v1alpha1.StageProgressing || now.Release.IsRevert() {
 		return
 	}
 	if slices.Contains(env.accepted, acceptance{v.Release, v.Findings[0]}) {

@@ -17,6 +17,8 @@ type templateHistory struct {
 	// replacedAt is when the template last stopped being stable. byRevert is true if a revert replaced it.
 	replacedAt time.Time
 	byRevert   bool
+	// wasReverted is like byRevert, but also true for a revert that revertsWithin does not cover.
+	wasReverted bool
 	// byExpedited is true if an expedited release replaced it.
 	byExpedited bool
 	// previousIn is the release that has made it the previous version, or 0 if it is not.
@@ -38,11 +40,12 @@ func (p *process) evaluateStable(ro *v1alpha1.Rollout) bool {
 	if since == nil {
 		since = release.Watch.StartTime
 	}
-	if since == nil || !env.cfg.Outages {
+	if since == nil || !env.cfg.Outages && env.cfg.Incidents == 0 {
 		return false
 	}
 	v := gate.Verdict{Release: release.Number, Revision: ro.Status.Stable.Revision, StepStart: since.Time, Value: v1alpha1.VerdictNoFailure}
-	if env.hasOutage || !env.Calm && env.chance(2, 3) {
+	v.IsFailing = env.isFailing(v.Revision)
+	if v.IsFailing || env.hasOutage || env.cfg.Outages && !env.Calm && env.chance(2, 3) {
 		v.Value, v.Declines = v1alpha1.VerdictFail, declining()
 	}
 	if p.evaluated && p.evaluatedUID == ro.UID && p.verdict.Release == v.Release && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value {
@@ -68,6 +71,7 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		}
 		for _, h := range env.replacedHistories(from, to) {
 			h.replacedAt, h.byRevert = env.Now, byRevert
+			h.wasReverted = old.Release.IsRevert() && old.Release.Number == now.Release.Number
 		}
 	}
 	if h := now.History; stageOf(old) == v1alpha1.StageAdopting && len(h) > 1 && h[1].Number == old.Release.Number && h[1].Result == v1alpha1.ResultPromoted {
@@ -75,7 +79,7 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		from, to := env.coreOf(old.Canary.Revision), env.coreOf(now.Stable.Revision)
 		env.notePrevious(from, to, h[0].Number, false)
 		for _, h := range env.replacedHistories(from, to) {
-			h.replacedAt, h.byRevert = env.Now, false
+			h.replacedAt, h.byRevert, h.wasReverted = env.Now, false, false
 		}
 	}
 	env.checkExcuse(p, old, now)
@@ -136,7 +140,7 @@ func (env *environment) checkRevert(now *v1alpha1.RolloutStatus) {
 	switch was := env.ledger.histories[template]; {
 	case !env.cfg.Reverts, was.replacedAt.IsZero(), env.Now.Sub(was.replacedAt) > revertsWithin+time.Minute:
 		env.violate("H32", "release %d skips its steps, and %s was not stable lately", now.Release.Number, now.Canary.Revision)
-	case was.byRevert, env.ledger.failed[template] > 0:
+	case was.wasReverted, env.ledger.failed[template] > 0:
 		env.violate("H32", "release %d skips its steps, and %s was rolled back or reverted away", now.Release.Number, now.Canary.Revision)
 	}
 }

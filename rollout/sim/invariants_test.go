@@ -25,7 +25,7 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 	if g != nil {
 		env.checkTested(g, old)
 	}
-	if env.member.MayFollowRevert(old) {
+	if env.maySkipSoak(now) && !env.hasAllTraffic(old) {
 		return
 	}
 	exposed := env.exposed(p)
@@ -36,6 +36,9 @@ func (env *environment) checkGates(p *process, old, now *v1alpha1.RolloutStatus)
 		env.checkStayedUp(g.Hold.Or(0))
 	} else if appended := len(spec.Steps) > 0 && i >= len(spec.Steps); !appended && !enforced(spec) && exposed < 5*time.Minute-tolerance {
 		env.violate("H7", "step %d without gates is left after %s", i, exposed)
+	}
+	if now.Release.GoesBack {
+		return // It keeps only its last soak time.
 	}
 	if enforced(spec) && env.skipsWait(p, old) && env.exempt(outageSkipsComparison) {
 		return
@@ -57,7 +60,9 @@ func (env *environment) checkSkipped(old, now *v1alpha1.RolloutStatus, from int3
 			env.checkApproved(&g.Approvals[j], old)
 		}
 		waits := g == nil && !enforced(&env.rollout.live().Spec) || g != nil && g.Hold.Or(0) > 0
-		switch waits = waits && !env.member.MayFollowRevert(now); {
+		weight, _ := v1alpha1.ParseWeight(steps[i].Weight)
+		maySkip := env.maySkipSoak(now) && (weight < v1alpha1.FullWeight || !env.pinsService())
+		switch waits = waits && !maySkip; {
 		case !waits && (g == nil || len(g.Jobs) == 0):
 		case waits:
 			env.violate("H7", "step %d of release %d is skipped", i, now.Release.Number)

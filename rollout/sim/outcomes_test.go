@@ -49,7 +49,7 @@ func (env *environment) checkGatesBehind(p *process, old, now *v1alpha1.RolloutS
 		}
 		env.checkTested(s.Gates, old)
 		hold := s.Gates.Hold.Or(0)
-		if hold > 0 && !env.member.MayFollowRevert(old) && !slices.Contains(l.left, exposureOf(weight, s.Replicas)) &&
+		if hold > 0 && !env.maySkipSoak(now) && !slices.Contains(l.left, exposureOf(weight, s.Replicas)) &&
 			!slices.ContainsFunc(l.soaks, func(k soak) bool { return k.length >= hold-tolerance && (k.weight >= weight || !env.pinsService()) }) {
 			env.violate("U1", "release %d gets past step %d without its soak time", now.Release.Number, i)
 		}
@@ -125,7 +125,7 @@ func (env *environment) checkStopped(p *process, in *decide.Input, d *decide.Dec
 	if p.policy.noGrowth && !st.Release.Revert && !env.isWayBack(hashNamed(st.Canary.Revision).template, old) {
 		env.violate("U4", "release %d goes on in a Freeze", st.Release.Number)
 	}
-	if old.Record.SlotReleased && p.policy.isFull(st.Release.Revert) {
+	if old.Record.SlotReleased && p.policy.isFull(st.Release.IsRevert()) {
 		env.violate("U5", "release %d goes on while other releases have all slots", st.Release.Number)
 	}
 }

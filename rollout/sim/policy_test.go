@@ -44,9 +44,9 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 
 // checkTurn checks F1 for a release that begins.
 func (env *environment) checkTurn(p *process, old, now *v1alpha1.RolloutStatus) {
-	full, stable := p.policy.isFull(now.Release.Revert), p.kept.sets.find(hashNamed(now.Stable.Revision))
+	full, stable := p.policy.isFull(now.Release.IsRevert()), p.kept.sets.find(hashNamed(now.Stable.Revision))
 	serves := p.kept.target.replicas > 0 && stable != nil && stable.size > 0 && stable.available > 0
-	inherits := stageOf(old).UnderWay() && now.History[0].Cause == v1alpha1.CauseSuperseded && old.Release.Revert == now.Release.Revert &&
+	inherits := stageOf(old).UnderWay() && now.History[0].Cause == v1alpha1.CauseSuperseded && old.Release.IsRevert() == now.Release.IsRevert() &&
 		!old.Record.SlotReleased && env.Now.Sub(old.Release.StartTime.Time) < 2*time.Hour+maxAge+tolerance
 	switch {
 	case p.policy.missing:
@@ -116,7 +116,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 		if name := env.unapproved(p, st, env.shareOfPods(in, e, st)); name != "" {
 			env.violate("F4", "%s to %d with %d replicas lacks approval %s", e.Kind, e.Size, in.Target.Replicas, name)
 		}
-		if e.Kind == decide.EffectUnpause && e.Size == 0 && !decide.IsRevert(in.Rollout, in.Target.Core, in.Now) {
+		if e.Kind == decide.EffectUnpause && e.Size == 0 && !decide.IsExempt(in.Rollout, in.Target.Core, in.Now) {
 			env.checkPromotionAtZero(p, in, *st)
 		}
 	}
@@ -188,7 +188,7 @@ func (env *environment) checkPolicyAtRest() {
 func (env *environment) waitsForPolicy(reason decide.WaitReason) bool {
 	st, now := env.status(), &env.leader.policy
 	if reason == decide.WaitQueued {
-		return st.Next.Revision == env.liveRevision() && now.isFull(st.Next.Revert) || isProgressing(st) && now.isFull(st.Release.Revert)
+		return st.Next.Revision == env.liveRevision() && now.isFull(st.Next.Revert) || isProgressing(st) && now.isFull(st.Release.IsRevert())
 	}
 	return slices.ContainsFunc(now.approvals, func(c v1alpha1.ClassApproval) bool {
 		return reason == decide.WaitTimedOut && env.hasTimedOut(&c, st) ||

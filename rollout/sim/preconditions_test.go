@@ -54,6 +54,9 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 	all, sv := env.sets.live(), env.services.live()
 	switch e.Kind {
 	case decide.EffectPin:
+		if e.Raise {
+			return env.fitsSwitch(p, e)
+		}
 		if env.followsPods(hashNamed(e.Revision)) || e.Revision == v1alpha1.PinBoth && decide.PropagationDelay(&p.rollout) > 0 {
 			return true
 		}

@@ -121,6 +121,7 @@ func (p *process) Decide(fresh bool) faults.Step {
 	p.chain.Decided(env.member, &in, &d)
 	env.checkActs(&in, &d)
 	env.checkDoubt(&in, &d)
+	env.checkShortcut(&in, &d)
 	p.checkVersions(&in, &d)
 	env.mutateDecision(&in, &d)
 	env.checkReplaceDecision(p, &in, &d)

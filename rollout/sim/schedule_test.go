@@ -39,13 +39,15 @@ func (draw configs) run(seed uint64, mutant Mutant, skip map[int]bool, trace boo
 	if cfg.Fleet > 0 {
 		env.editClass(env.randomClass)
 	}
-	if cfg.Replace || cfg.Fleet > 0 || cfg.Lag > 0 || cfg.Removals > 0 || cfg.Rates.rename > 0 || cfg.Suspicion != (suspicion{}) || cfg.Blindness > 0 {
+	if cfg.Incidents > 0 {
+		env.beginIncident()
+	} else if cfg.Replace || cfg.Fleet > 0 || cfg.Lag > 0 || cfg.Removals > 0 || cfg.Rates.rename > 0 || cfg.Suspicion != (suspicion{}) || cfg.Blindness > 0 {
 		env.beginRelease()
 	}
 	if cfg.Lag > 0 {
 		env.skipWaits()
 	}
-	if cfg.Fleet > 0 && cfg.Reverts && env.chance(1, 2) { // A revert needs an earlier promotion.
+	if cfg.Fleet > 0 && cfg.Reverts && cfg.Incidents == 0 && env.chance(1, 2) { // A revert needs an earlier promotion.
 		env.Settle(env)
 		env.Calm = false
 	}
@@ -151,6 +153,8 @@ func (env *environment) disturb() bool {
 		env.deploy([]template{restartOfB, restartOfB, relabeledB}[env.Rand.IntN(3)], "alice")
 	case often(env.cfg.Blindness):
 		env.disturbSight()
+	case often(env.cfg.Incidents):
+		env.disturbIncident()
 	case often(env.cfg.Removals):
 		env.disturbWorkload()
 	case often(env.cfg.Fleet):

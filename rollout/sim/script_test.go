@@ -147,6 +147,10 @@ func (s *script) simple() map[string]func(arg func(int) string) {
 			env.cfg.Blindness = 1
 			env.stopScrapes(map[string]time.Duration{"stop": forGood}[arg(0)])
 		},
+		"incident": func(arg func(int) string) {
+			env.cfg.Incidents = 1
+			env.setIncident(arg(0) == "begins")
+		},
 		"metrics": func(arg func(int) string) { env.metricsUp = arg(0) == "up" },
 		"outage":  func(arg func(int) string) { env.hasOutage = arg(0) == "begins" },
 		"quality": func(arg func(int) string) { env.quality[templateNamed(arg(0))] = qualityNamed(arg(1)) },

@@ -52,6 +52,11 @@ func TestFailedSeedsOfAccept(t *testing.T) {
 	replaySeeds(t, map[string]configs{"Accept": acceptConfig}, 270402255, 270512965, 6123, 7848, 33224, 38488)
 }
 
+// TestFailedSeedsOfSight is TestFailedSeeds for the schedules with canaries that are not scraped, and without users.
+func TestFailedSeedsOfSight(t *testing.T) {
+	replaySeeds(t, map[string]configs{"Sight": sightConfig}, 2701053506, 2701054070, 2701062367, 2701064614, 2701071025)
+}
+
 // replaySeeds runs each seed with each kind of schedules.
 func replaySeeds(t *testing.T, kinds map[string]configs, seeds ...uint64) {
 	t.Helper()

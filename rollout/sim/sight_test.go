@@ -177,7 +177,7 @@ func (env *environment) checkSightAtRest() {
 	canary, routes := hashNamed(st.Canary.Revision), env.routes.live()
 	isRouted := slices.ContainsFunc(routes.list[:routes.n], func(r route) bool { return r.served > 0 || r.servedRules != "" || r.session > 0 })
 	isSelected := env.cfg.Switched && env.slices.live().user.count(canary) > 0
-	canDoWithout := env.hasPods(hashNamed(st.Stable.Revision)) && st.Release.StableDownSince == nil && !st.Release.Revert
+	canDoWithout := env.hasPods(hashNamed(st.Stable.Revision)) && st.Release.StableDownSince == nil && !st.Release.IsRevert()
 	if canDoWithout && (isRouted || isSelected) {
 		env.violate("UnscrapedCanaryHasNoTraffic", "canary %s is not scraped, and has traffic although stable can serve", canary)
 	}

@@ -109,7 +109,7 @@ func (env *environment) checkFirstPods(p *process, in *decide.Input, d *decide.D
 // checkBlindStart checks a release whose version is about to take its first requests from a stable version that serves.
 func (env *environment) checkBlindStart(p *process, old, now *v1alpha1.RolloutStatus) {
 	isUrgent := env.wasRequested(v1alpha1.ActionExpedite, now) || env.wasRequested(v1alpha1.ActionPromote, now)
-	if p.policy.isBlind && !isUrgent && !now.Release.Revert && !env.isStableVersion(now, old) {
+	if p.policy.isBlind && !isUrgent && !now.Release.IsRevert() && !env.isStableVersion(now, old) {
 		env.violate("NoVersionStartsBlind", "release %d may get requests although the source is down", now.Release.Number)
 	}
 }

@@ -163,7 +163,8 @@ func (env *environment) isDiverted() bool {
 	return !env.anyWeight() && (sv.canary.pin == both || sv.canary.pin == hashNamed(env.status().Stable.Revision) || s != nil && s.owner == decide.OwnerTarget)
 }
 
-// checkCallers checks H13: unrouted callers do not reach the canary before the adoption.
+// checkCallers checks H13: unrouted callers do not reach the canary before the adoption, or before a revert or
+// a fix has the full weight.
 func (env *environment) checkCallers(stage v1alpha1.Stage, canary hash, c *set) {
 	if env.ledger.stripped && env.services.live().user.pin != (hash{}) && env.slices.live().user.count(canary) == 0 {
 		env.ledger.stripped = false
@@ -172,6 +173,7 @@ func (env *environment) checkCallers(stage v1alpha1.Stage, canary hash, c *set) 
 	switch {
 	case env.cfg.OtherCallers == v1alpha1.OtherCallersShared, c == nil || c.owner != decide.OwnerWeir || c.labelled:
 	case !stage.GoesUp() || isRolling(env.status()) || env.status().Record.StandIn != "" || user.count(canary) == 0:
+	case env.maySkipSoak(env.status()) && decide.AllowedWeight(env.status()) == v1alpha1.FullWeight:
 	case env.ledger.stripped && env.mayLag() && env.exempt(pinStripped):
 	case (user.seen == canary || user.seen == both && env.cfg.Lag > 0 && env.ledger.leaked) && env.mayLag() && env.exempt(callersAfterOutage):
 	default:

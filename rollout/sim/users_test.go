@@ -387,9 +387,11 @@ func (p *process) evaluate() bool {
 		v.MissingSince, v.Message = faults.Epoch, "no series"
 	}
 	env.limitSight(&v, st)
+	env.showIncident(&v, st)
 	env.ledger.show(&v, env.Now)
 	if p.evaluated && p.evaluatedUID == ro.UID && p.verdict.Release == v.Release && p.verdict.Revision == v.Revision && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value && p.verdict.Step == v.Step && p.verdict.Lone == v.Lone &&
-		p.verdict.Doubt == v.Doubt && p.verdict.LooksWorse == v.LooksWorse && p.verdict.Samples == v.Samples && p.verdict.MissingUsers == v.MissingUsers {
+		p.verdict.Doubt == v.Doubt && p.verdict.LooksWorse == v.LooksWorse && p.verdict.Samples == v.Samples && p.verdict.MissingUsers == v.MissingUsers &&
+		p.verdict.StableFails == v.StableFails && p.verdict.IsStableFailing == v.IsStableFailing {
 		p.verdict.PassAt, p.verdict.SoonestPass = v.PassAt, v.SoonestPass // A new estimate alone triggers no reconcile.
 		return false
 	}

@@ -1831,6 +1831,10 @@ spec:
                         from Freezes, windows, predecessors and the queue.
                       maxLength: 512
                       type: string
+                    goesBack:
+                      description: goesBack is true if the release brought back an
+                        earlier stable version, or followed a predecessor that did.
+                      type: boolean
                     held:
                       description: held is true if the version looked harmful when
                         its release ended. It then needs a retry, like a failed one.
@@ -1878,8 +1882,8 @@ spec:
                         returnedInFreeze is true if the release brought the previous stable version back during a Freeze. The version that it replaced waits for Freezes.
                       type: boolean
                     revert:
-                      description: revert is true if the release brought back a version
-                        that was stable lately, in one step.
+                      description: revert is true if spec.expedite.revertsWithin exempted
+                        the release from all gates and Freezes.
                       type: boolean
                     revision:
                       description: revision that was released.
@@ -2641,6 +2645,10 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  goesBack:
+                    description: |-
+                      goesBack is true if this release brings back an earlier stable version, or follows a predecessor that does. Below 100 percent, it waits only for approvals and smoke tests.
+                    type: boolean
                   images:
                     description: images are those of the first container whose image
                       changes, if any.
@@ -2870,8 +2878,8 @@ spec:
                       reversible is true while the stage Adopting waits for pods or a load balancer. The release can still be aborted then.
                     type: boolean
                   revert:
-                    description: revert is true if this release brings back a version
-                      that was stable lately, in one step.
+                    description: revert is true if spec.expedite.revertsWithin exempts
+                      this release from all gates and Freezes.
                     type: boolean
                   revision:
                     description: |-
@@ -3073,7 +3081,8 @@ spec:
                         maxLength: 512
                         type: string
                       startTime:
-                        description: startTime is when the version was promoted.
+                        description: |-
+                          startTime is when the version was promoted. For a version that was degraded when a later release began, it is unset during that release, and then is when the release ended.
                         format: date-time
                         type: string
                     type: object

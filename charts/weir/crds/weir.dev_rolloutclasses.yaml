@@ -257,7 +257,7 @@ spec:
                     properties:
                       revertsWithin:
                         description: |-
-                          revertsWithin lets a version return in one step if it was stable less than this long ago. It gets all traffic as soon as its pods are ready, without soak times, approvals or smoke tests. A version that was rolled back, or that such a revert replaced, goes through the steps. At most 168h.
+                          revertsWithin exempts a version from approvals, smoke tests, Freezes and the last soak time if it was stable less than this long ago. Any revert skips the other steps. A version that was rolled back, or that a revert replaced, is not exempt. At most 168h.
                         maxLength: 24
                         type: string
                         x-kubernetes-validations:

@@ -239,7 +239,7 @@ spec:
                 properties:
                   revertsWithin:
                     description: |-
-                      revertsWithin lets a version return in one step if it was stable less than this long ago. It gets all traffic as soon as its pods are ready, without soak times, approvals or smoke tests. A version that was rolled back, or that such a revert replaced, goes through the steps. At most 168h.
+                      revertsWithin exempts a version from approvals, smoke tests, Freezes and the last soak time if it was stable less than this long ago. Any revert skips the other steps. A version that was rolled back, or that a revert replaced, is not exempt. At most 168h.
                     maxLength: 24
                     type: string
                     x-kubernetes-validations:
@@ -1523,6 +1523,10 @@ spec:
                         from Freezes, windows, predecessors and the queue.
                       maxLength: 512
                       type: string
+                    goesBack:
+                      description: goesBack is true if the release brought back an
+                        earlier stable version, or followed a predecessor that did.
+                      type: boolean
                     held:
                       description: held is true if the version looked harmful when
                         its release ended. It then needs a retry, like a failed one.
@@ -1570,8 +1574,8 @@ spec:
                         returnedInFreeze is true if the release brought the previous stable version back during a Freeze. The version that it replaced waits for Freezes.
                       type: boolean
                     revert:
-                      description: revert is true if the release brought back a version
-                        that was stable lately, in one step.
+                      description: revert is true if spec.expedite.revertsWithin exempted
+                        the release from all gates and Freezes.
                       type: boolean
                     revision:
                       description: revision that was released.
@@ -2306,6 +2310,10 @@ spec:
                     maxItems: 16
                     type: array
                     x-kubernetes-list-type: atomic
+                  goesBack:
+                    description: |-
+                      goesBack is true if this release brings back an earlier stable version, or follows a predecessor that does. Below 100 percent, it waits only for approvals and smoke tests.
+                    type: boolean
                   images:
                     description: images are those of the first container whose image
                       changes, if any.
@@ -2493,8 +2501,8 @@ spec:
                       reversible is true while the stage Adopting waits for pods or a load balancer. The release can still be aborted then.
                     type: boolean
                   revert:
-                    description: revert is true if this release brings back a version
-                      that was stable lately, in one step.
+                    description: revert is true if spec.expedite.revertsWithin exempts
+                      this release from all gates and Freezes.
                     type: boolean
                   secondPodAt:
                     description: |-
@@ -2584,7 +2592,8 @@ spec:
                         maxLength: 512
                         type: string
                       startTime:
-                        description: startTime is when the version was promoted.
+                        description: |-
+                          startTime is when the version was promoted. For a version that was degraded when a later release began, it is unset during that release, and then is when the release ended.
                         format: date-time
                         type: string
                     type: object

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,9 +23,9 @@ func (s *session) undoCommand() *cobra.Command {
 		Short: "Go back to the version before the latest promotion",
 		Long: `Write the template of the version before the latest promotion back into the workload.
 
-If that version was stable within spec.expedite.revertsWithin of the Rollout, it skips the
-steps. Otherwise it goes through them. Unless a revert took it away, it waits for no Freeze
-or window. The command overwrites a newer template that is frozen or queued.
+That version gets all traffic as soon as it has its pods, approvals and smoke tests, and
+waits for no Freeze or window. If a revert took it away, it counts as a new version instead.
+The command overwrites a newer template that is frozen or queued.
 
 If Argo CD or Flux manages the workload, revert the change in Git instead. To end a release
 that is under way, use 'abort'.`,
@@ -101,31 +102,41 @@ func prepareUndo(ctx context.Context, c client.Client, t inspect.Resolved) (*ins
 	} else if class := t.Subject.Class; class != nil && class.Spec.Policy.MaxConcurrentReleases > 0 {
 		next.Note = strings.TrimSpace(next.Note + " If all slots of class " + class.Name + " are in use, it waits for one first.")
 	}
+	if class := t.Subject.Class; class != nil && len(class.Spec.Policy.Approvals) > 0 && !decide.IsExempt(r, promotion.ReplacedCore, time.Now()) {
+		next.Note = strings.TrimSpace(next.Note + " It also needs the approvals of class " + class.Name + ".")
+	}
 	if waiting := r.Status.Next; waiting.Revision != "" && len(changes) > 0 {
 		warnings = append(warnings, fmt.Sprintf("This withdraws revision %s, which was %s. To release it later, push it again.", waiting.Revision, waiting.Reason))
 	}
 	return &inspect.Undo{
 		Revision: promotion.Replaced, Digest: digest, Changes: changes, Warnings: warnings, Next: next,
-		SkipsSteps: decide.IsRevert(r, promotion.ReplacedCore, time.Now()),
+		SkipsSteps: decide.IsExempt(r, promotion.ReplacedCore, time.Now()),
 		Apply:      func(ctx context.Context) error { return writeTemplate(ctx, c, r, w, old) },
 	}, nil
 }
 
 // afterUndo describes how Weir will release the version that undo restored.
 func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.Time) explain.Action {
+	isExempt := decide.IsExempt(r, promotion.ReplacedCore, now)
+
 	switch {
 	case decide.HasFailed(r.Status.History, promotion.ReplacedCore):
 		return followUp(r, "It was rolled back before, so Weir holds it. To start its release", "retry")
 	case r.Spec.Paused:
 		return followUp(r, "The Rollout is paused. To start its release", "resume")
-	case promotion.Revert:
+	case !isExempt && !decide.GoesBack(r, promotion.ReplacedCore):
 		return followUp(r, "It goes through the steps, because a revert took it away. To skip them with their soak times and approvals", "promote")
-	case !decide.IsRevert(r, promotion.ReplacedCore, now):
-		return followUp(r, "It goes through the steps, because spec.expedite.revertsWithin does not cover it. To skip them with their soak times and approvals", "promote")
+	case !isExempt && slices.ContainsFunc(r.Spec.Steps, hasNamedGate):
+		return followUp(r, "It skips the steps, but waits for their approvals and smoke tests. To skip those too", "promote")
 	case r.Spec.IsStatefulSet(), r.Spec.CapacityType() == v1alpha1.CapacityReplace:
 		return explain.Action{Note: "It skips the steps, and replaces the pods in a rolling update."}
 	}
 	return explain.Action{Note: "It gets all traffic as soon as its pods are ready."}
+}
+
+// hasNamedGate reports whether a step has an approval or a smoke test.
+func hasNamedGate(s v1alpha1.Step) bool {
+	return s.Gates != nil && len(s.Gates.Approvals)+len(s.Gates.Jobs) > 0
 }
 
 // followUp returns a command without preconditions, because the release that it concerns has not begun.

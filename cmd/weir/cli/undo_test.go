@@ -26,17 +26,23 @@ func TestAfterUndo(t *testing.T) {
 		earlier        []v1alpha1.HistoryEntry
 		later          time.Duration
 		paused, revert bool
+		approval       bool
 		want           string
 	}{
 		"stable lately":                       {want: "all traffic"},
-		"stable long ago":                     {later: 2 * time.Hour, want: "promote web"},
+		"stable long ago":                     {later: 2 * time.Hour, want: "all traffic"},
+		"stable long ago, with an approval":   {later: 2 * time.Hour, approval: true, want: "waits for their approvals"},
+		"stable lately, with an approval":     {approval: true, want: "all traffic"},
 		"taken away by a revert":              {revert: true, want: "a revert took it away"},
 		"paused":                              {paused: true, want: "resume web"},
 		"failed, and then stable by a bypass": {earlier: []v1alpha1.HistoryEntry{bypass, failure}, want: "retry web"},
 	} {
 		r := &v1alpha1.Rollout{}
 		r.Name, r.Spec.Paused, r.Spec.Expedite = "web", tc.paused, &v1alpha1.Expedite{RevertsWithin: "1h"}
-		promotion.Revert = tc.revert
+		if tc.approval {
+			r.Spec.Steps = []v1alpha1.Step{{Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "sre"}}}}}
+		}
+		promotion.GoesBack = tc.revert
 		r.Status.History = append([]v1alpha1.HistoryEntry{promotion}, tc.earlier...)
 		if got := afterUndo(r, &promotion, now.Add(tc.later)).String(); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q in it", name, got, tc.want)

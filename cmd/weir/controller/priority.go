@@ -71,7 +71,7 @@ func releasePriority(release *v1alpha1.ReleaseStatus, priority int) int {
 		return high // Not urgent, or its terminating pods would delay the start of other rollbacks.
 	case !release.Stage.UnderWay():
 		return priority
-	case release.Revert:
+	case release.IsRevert():
 		return max(priority, high)
 	default:
 		return max(priority, normal) // After a restart, its pods and metrics are not watched until it is reconciled.

@@ -271,7 +271,7 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 		return
 	}
 	promotesAtZero := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectUnpause && e.Size == 0 })
-	if promotesAtZero && !m.mayGoBack(v.manifest.Version) && !decide.IsRevert(in.Rollout, in.Target.Core, in.Now) &&
+	if promotesAtZero && !m.mayGoBack(v.manifest.Version) && !decide.IsExempt(in.Rollout, in.Target.Core, in.Now) &&
 		expedite(in, st.Release.Number+1, in.Target.Revision) == nil {
 		v.checkStart(m)
 	}

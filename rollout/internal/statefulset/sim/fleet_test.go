@@ -56,7 +56,7 @@ func (env *environment) freeze(hold string) {
 func (env *environment) setSlots(free int32) {
 	env.Log("the class has %d free slots", free)
 	f := env.editFleet()
-	f.Limit, f.HasSlot = 1, free > 0
+	f.Limit, f.HasSlot, f.HasRevertSlot = 1, free > 0, free > 0
 }
 
 func (env *environment) requireApproval(before int32) {

@@ -346,6 +346,9 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 			env.previous = 0
 		}
 	}
+	if is.GoesBack && (!was.GoesBack || is.Number != was.Number) {
+		env.checkGoesBack(st)
+	}
 	if is.Number != was.Number {
 		env.checkStart(r, old)
 		isOther := func(p pod) bool { return p.uid != 0 && p.template.String() != st.Stable.Revision }
@@ -444,8 +447,14 @@ func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if was.VerifiedAt != nil {
 		soaked = r.Clock().Sub(was.VerifiedAt.Time)
 	}
+	// checkGoesBack has checked that it is a revert.
+	keepsSoakTime := !is.GoesBack || was.VerifiedAt != nil && old.Record.DesiredWeight == v1alpha1.FullWeight
 	switch {
-	case env.member.MayFollowRevert(old):
+	case !keepsSoakTime:
+	case is.GoesBack:
+		if len(left) > 0 && soaked < soakTime {
+			env.Violate("G1", "a revert ends before its last soak time")
+		}
 	case len(left) > 1, (len(left) == 1 || len(steps) == 0 && !env.cfg.Analysis) && soaked < soakTime:
 		env.Violate("G1", "step %d ends before its soak time", was.StepIndex)
 	case env.cfg.Analysis && env.cfg.Quality[templateOf(old.Canary.Revision).core()] == failing:

@@ -53,6 +53,14 @@ func (env *environment) isMisconfigured(t template) bool {
 		st.Workload.ObservedGeneration >= env.set.Live().pushedGeneration
 }
 
+// checkGoesBack checks G1 for a release that begins to count as a revert.
+func (env *environment) checkGoesBack(st *v1alpha1.RolloutStatus) {
+	version := templateOf(st.Canary.Revision).core()
+	if !slices.Contains(env.earlier, version) && !env.member.MayFollowRevert(st) {
+		env.Violate("G1", "release %d skips its steps, and %s was never stable or has been reverted", st.Release.Number, version)
+	}
+}
+
 // checkWayBack checks, at rest, what has become of a revert or a return to the previous version.
 func (env *environment) checkWayBack() {
 	s := env.set.Live()
