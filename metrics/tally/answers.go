@@ -26,6 +26,12 @@ func (a Answers) Plus(other Answers) Answers {
 // Served returns the requests that were not refused.
 func (a Answers) Served() float64 { return a.Direct + a.Redirected }
 
+// All returns the number of all requests.
+func (a Answers) All() float64 { return a.Served() + a.Refused }
+
+// Succeeded returns the requests that were neither refused nor failed.
+func (a Answers) Succeeded() float64 { return max(0, a.Served()-a.Failed) }
+
 // IsMostlyNotFound reports whether most refused requests may have the status 404.
 func (a Answers) IsMostlyNotFound() bool { return a.Refused > 2*a.Denied }
 

@@ -13,6 +13,8 @@ import (
 const (
 	// pastTime is the period before a release from which the variation between stable pods is estimated.
 	pastTime = time.Hour
+	// LatestTime is the period that shows how a version did last. It grows until it has LatestEvents.
+	LatestTime, LatestEvents = 2 * time.Minute, 100
 )
 
 // Past holds the counts of a subset of the stable pods in the hour before a release.
@@ -32,6 +34,8 @@ type Past struct {
 	Answers, WarmAnswers []Answers
 	// LastAnswers holds those of the last two scrapes.
 	LastAnswers Answers
+	// Latest holds the users' last requests, of cold pods too. It is empty if there are several thresholds.
+	Latest []judge.Window
 	// skipped is the time at the start that Answers leaves out, up to and including the first scrape with an event.
 	skipped time.Duration
 	// Slices holds the slices of each pod.
@@ -109,6 +113,9 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 		p.WarmAnswers = byPeriod(p.WarmAnswers, c.WarmAnswers)
 		p.LastAnswers = p.LastAnswers.Plus(c.Answers(pastTime-2*step, pastTime))
 	}
+	if thresholds == 1 {
+		p.Latest = latestWindows(pods)
+	}
 	p.Active = len(p.Rows)
 	for _, row := range slices.Concat(p.Rows...) {
 		p.Pairs, p.Events = p.Pairs+row[0].Total*(row[0].Total-1), p.Events+row[0].Total
@@ -117,6 +124,25 @@ func (r *PastReading) Past(thresholds int, start time.Time) *Past {
 		p.Rate, p.userShare = events/start.Sub(first).Seconds(), users/events
 	}
 	return p
+}
+
+// latestWindows computes Past.Latest.
+func latestWindows(pods []Counted) []judge.Window {
+	var all judge.Windows
+	for _, c := range pods {
+		all = all.Merge(c.WithoutProbes(judge.Errors).Of(0))
+	}
+	windows := slices.DeleteFunc(all.Windows, func(w judge.Window) bool { return w.Total == 0 && w.Bad == 0 })
+
+	events := 0.0
+	for k, w := range slices.Backward(windows) {
+		if events >= LatestEvents && windows[len(windows)-1].End.Sub(w.End) >= LatestTime {
+			return slices.Clone(windows[k+1:])
+		}
+		events += w.Total
+	}
+
+	return slices.Clone(windows)
 }
 
 // Counts returns the counts at a threshold, summed over all pods and windows.
@@ -179,8 +205,8 @@ func (p *Past) rows() judge.Past {
 
 // Size estimates the bytes that a compact Past holds.
 func (p *Past) Size() int64 {
-	const rowBytes, logBytes = 100, 80
-	bytes := rowBytes * (len(p.Sum) + len(p.sliceSums))
+	const rowBytes, logBytes, windowBytes = 100, 80, 40
+	bytes := rowBytes*(len(p.Sum)+len(p.sliceSums)) + windowBytes*len(p.Latest)
 	for _, pod := range p.packed {
 		bytes += len(pod.total) * (1 + len(pod.bad))
 	}
