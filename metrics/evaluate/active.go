@@ -43,7 +43,10 @@ func checkHangs(e *evaluation) (finding, error) {
 		if _, ended := canary.Refusals[pod].Since(now.Add(-feed.OpenRange)); ended == 0 && open <= activeExtra {
 			continue // A pod without requests cannot clear the version.
 		}
-		warm := canary.Lives[pod].Born().Add(min(e.request.WarmUp, tally.LongestWarmUp))
+		warm := canary.Lives[pod].Born()
+		if !e.request.IsRevert { // A revert has all traffic, and fails only if it also serves less.
+			warm = warm.Add(min(e.request.WarmUp, tally.LongestWarmUp))
+		}
 		newest, lasting = append(newest, open), append(lasting, lastingLevel(samples, warm))
 	}
 	if len(newest) == 0 || slices.Max(newest) <= activeExtra {
@@ -62,6 +65,13 @@ func checkHangs(e *evaluation) (finding, error) {
 	limit := activeTimes*busiest*max(1, load) + activeExtra
 	if load > 0 && load < 1 { // What stable pods always have open, such as streams, does not depend on the load.
 		limit = min(limit, lowest+activeTimes*busiest*load+activeExtra)
+	}
+	if slices.Max(newest) > limit {
+		usual, err := e.usualOpen(canary, len(newest))
+		if err != nil {
+			return finding{}, err
+		}
+		limit += usual
 	}
 	text := fmt.Sprintf("a canary pod has %s requests open, the busiest stable pod %s", count(slices.Max(newest)), count(busiest))
 	f := figures{canary: count(slices.Max(newest)) + " open requests", stable: count(busiest)}.pastIf(e.request.IsAlone()).noting("in the busiest pod of each")

@@ -18,6 +18,8 @@ type analysis struct {
 	metrics, byUrgency []*analyzedMetric
 	// lackedUsers is the latest result of missingUsers.
 	lackedUsers int
+	// isStableUnfit is the latest result of findStableUnfit.
+	isStableUnfit bool
 }
 
 // analyzedMetric is a metric with its evidence and its latest outcome.
@@ -64,7 +66,16 @@ func orderOf(metric v1alpha1.Metric) int {
 func (a *analysis) judge() (hasFailed bool) {
 	for _, m := range a.byUrgency {
 		m.outcome, _ = feed.Derive(m.evidence, outcomeKey, func() (outcome, error) { return m.judge(), nil })
-		hasFailed = hasFailed || m.Role != v1alpha1.RoleAdvisory && m.outcome.isFinal()
+	}
+
+	var isPending bool
+	a.isStableUnfit, isPending = a.findStableUnfit()
+
+	for _, m := range a.metrics {
+		mayBeSetAside := isPending && comparesOtherThanFailures(m.Metric)
+		if m.outcome.isFinal() && a.inEffect(m.Metric).Role != v1alpha1.RoleAdvisory && !mayBeSetAside {
+			hasFailed = true
+		}
 	}
 
 	if !hasFailed {
@@ -78,7 +89,7 @@ func (a *analysis) judge() (hasFailed bool) {
 func (a *analysis) progress() feed.Progress {
 	p := feed.Progress{IsCalm: true, MayPass: true, HasPassed: true}
 	for _, m := range a.metrics {
-		if o := &m.outcome; metrics.NeedsData(m.Metric) {
+		if o := &m.outcome; metrics.NeedsData(a.inEffect(m.Metric)) {
 			hasPassed := o.step == v1alpha1.VerdictPass || !metrics.NeedsPass(m.Metric)
 			p.IsCalm = p.IsCalm && o.isCalm()
 			p.MayPass, p.HasPassed = p.MayPass && (hasPassed || m.Latency != nil), p.HasPassed && hasPassed
@@ -89,9 +100,13 @@ func (a *analysis) progress() feed.Progress {
 
 // verdict merges the outcomes.
 func (a *analysis) verdict() metrics.Verdict {
-	c := newCombination(a.request)
+	c := newCombination(a.requestInEffect())
 	for _, m := range a.metrics {
-		c.add(m.template, m.Metric, m.outcome)
+		o := m.outcome
+		if why := a.whySetAside(m.Metric); why != "" {
+			o = o.setAside(why)
+		}
+		c.add(m.template, a.inEffect(m.Metric), o)
 	}
 	v := c.verdict()
 	if a.lacksAllRequests() {
@@ -130,6 +145,9 @@ func (e *evaluation) judgeMetric(template metrics.Template, metric v1alpha1.Metr
 	o := e.metric(template, metric)
 	o = e.withSamples(metric, o)
 	o = e.excuseRenamed(o)
+	if e.request.IsRevert && metric.Ratio != nil {
+		return e.passByTime(o)
+	}
 
 	return e.excuseWorse(o)
 }

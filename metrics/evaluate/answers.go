@@ -28,6 +28,8 @@ type answerCounts struct {
 	ratio, ratioEvents float64
 	// isRouted is true if a route gives the canary its share of each client's requests.
 	isRouted bool
+	// isStableUnfit is true if the stable version fails, so that its redirects may lead to an error page.
+	isStableUnfit bool
 	// mayHaveMoved counts the canary's requests that the endpoint may have lost to another name.
 	mayHaveMoved float64
 	// since is the start of the counts. canaryScale and stableScale extrapolate them to all pods and the same time.
@@ -62,6 +64,7 @@ func (e *evaluation) countAnswers(canary, stable tally.Counted) (total answerCou
 		return total, false
 	}
 	total.canaryScale = 1 / part
+	total.isStableUnfit, _ = e.isStableUnfit(false) // Only the past can be missing.
 	if weight := cmp.Or(r.Weight, r.SessionWeight); e.splits(weight) {
 		total.ratio = e.dueEvents(m, weight, part)
 	} else if pods := len(stable.Owners) - stable.Gone; !e.routed() && pods > 0 {
@@ -105,6 +108,7 @@ func (e *evaluation) countEndpoints(total answerCounts, canary, stable tally.Cou
 			a.canary.Refused = 0
 		}
 		a.isRouted, a.endpoints, a.since, a.canaryScale, a.stableScale = total.isRouted, all, total.since, 1, total.stableScale
+		a.isStableUnfit = total.isStableUnfit
 		a.allStable, a.exposure = stableWarm, (stableWarm.Served()-a.stable.Served())*(a.stableScale+a.ratio)
 	}
 	return all
@@ -140,6 +144,9 @@ func (class answerClass) of(a tally.Answers) float64 {
 // if hasRefused is true.
 func (a answerCounts) test(class answerClass, hasRefused bool) shortfall.Test {
 	t := shortfall.Test{Stable: class.of(a.stable), Ratio: a.ratio, RatioEvents: a.ratioEvents}
+	if class == redirect && a.isStableUnfit {
+		t.Stable = 0
+	}
 	if all := a.stable.Served() + a.stable.Refused; class != anyAnswer && !a.isRouted && all > 0 {
 		t.Ratio = min(t.Ratio, (a.canary.Served()+a.canary.Refused)/all) // It may have got less than its share.
 	}

@@ -12,9 +12,15 @@ import (
 // that it lacks. No check changes the finding of another: see [prevailing].
 type check func(e *evaluation) (finding, error)
 
-// checks returns the checks for an extent. Of equally severe findings, the first is reported.
-func checks(extent feed.Extent) []check {
-	if extent == feed.ErrorsOnly { // The others need further series, or cannot fail a release.
+// checks returns the checks that apply. Of equally severe findings, the first is reported.
+func (e *evaluation) checks() []check {
+	isErrorsOnly := e.request.Extent == feed.ErrorsOnly // The others need further series, or cannot fail a release.
+	switch {
+	case e.judgesRevert() && isErrorsOnly:
+		return []check{checkTotal, apart(ifServesLess(checkRefusesAll))}
+	case e.judgesRevert():
+		return revertChecks()
+	case isErrorsOnly:
 		return []check{checkTotal, apart(checkRefusals)}
 	}
 	return []check{
@@ -58,6 +64,8 @@ const (
 	allPodsKey
 	findingsKey
 	mixKey
+	unfitKey
+	unfitPastKey
 )
 
 // runChecks returns the outcome of e.comparison.
@@ -69,7 +77,7 @@ func (e *evaluation) runChecks() outcome {
 	if err != nil {
 		return e.errorOutcome(err)
 	}
-	list := checks(e.request.Extent)
+	list := e.checks()
 	// The checks run again after each read, and their findings are large.
 	findings, _ := feed.Derive(e.evidence, findingsKey, func() ([]finding, error) { return make([]finding, len(list)), nil })
 	for i, check := range list {
@@ -96,8 +104,8 @@ func (e *evaluation) describe(f finding, canary tally.Counted) outcome {
 	}
 	if _, stable, ok, _ := e.versions(); ok && f.severity != unseen && f.severity != unreadable {
 		o.newest = cmp.Or(o.newest, canary.Newest, stable.Newest) // The status is refreshed only for newer samples.
-		o.stableFails = e.onlyStableFails(e.comparison.measure, canary, stable)
 	}
+	o.failing = e.findFailing(f.severity <= blind && !o.isSuspected)
 	o.message += e.probesNote(o, canary)
 	o.isBrief = o.isBrief || e.isBriefFailure(e.comparison.measure, o, canary)
 	o.wait = longerWait(o.wait, e.awaitSuccesses())

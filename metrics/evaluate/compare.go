@@ -108,6 +108,9 @@ func checkTotal(e *evaluation) (finding, error) {
 func (e *evaluation) total() (outcome, error) {
 	return feed.Derive(e.evidence, totalKey, func() (outcome, error) {
 		canary, err := e.evidence.Canary()
+		if err == nil && e.judgesRevert() {
+			return e.compareRevert(canary)
+		}
 		if err == nil && e.comparison.limit != "" {
 			return e.limit(canary)
 		}

@@ -174,6 +174,11 @@ func (b *basis) drawEvents(bothFail bool, into *Curve) error {
 	if c.limit != "" {
 		into.Limit = Limit{Fixed: &c.maxRatio}
 	}
+	if b.judgesRevert() {
+		if last, _ := b.stableLast(); last.Total > 0 { // The outcome has reported the error.
+			into.Limit = Limit{Fixed: new(min(1, b.revertTolerance(last)))}
+		}
+	}
 	if bothFail {
 		into.Limit.Tolerated = c.tolerated
 	}

@@ -27,6 +27,9 @@
 // only displayed. A Neighbors metric counts only if it fails, and a Counters metric only if it needs a person.
 // If no other metric is required, the verdict is Pass with NoControl, which is no evidence.
 //
+// A stable version that fails requests is a standard only for failed requests, so the other comparisons then count as
+// advisory (standard.go). The same holds for the version that a revert replaces, and a revert has no limits (revert.go).
+//
 // A step's verdict uses the samples since its exposure was verified. In a comparison, earlier steps add
 // to the evidence for a pass.
 package evaluate

@@ -59,8 +59,8 @@ type outcome struct {
 	isSuspected bool
 	// isSkew is true if the doubt is about version skew.
 	isSkew bool
-	// stableFails is true if the stable pods clearly fail and the canary does not.
-	stableFails bool
+	// failing is set only by a Ratio.
+	failing failing
 	// served says how far the canary's pods have warmed up. Only a Latency sets it.
 	served served
 	// excess is the size of the current regression of a canary that has all traffic, or zero.

@@ -57,6 +57,9 @@ func checkRefusals(e *evaluation) (finding, error) {
 	if !looksWorse(own.all) || own.otherPods.Total >= judge.MinTotal && !looksWorse(own.otherPods) {
 		return finding{}, nil
 	}
+	if isUsual, err := e.mayBeUsualRefusals(own.all, control); isUsual || err != nil {
+		return finding{}, err
+	}
 	if _, isAccepted := e.identify(v1alpha1.FindingVersionSkew, ""); isAccepted {
 		if isExcused, _ := e.mayBeSkew(canary, stable, since); isExcused {
 			return finding{}, nil

@@ -42,6 +42,9 @@ func (e *evaluation) parseEvents(metric v1alpha1.Metric) (c comparison, err erro
 // parseRatio parses a Ratio metric. The selectors for a signal come from the request.
 func (e *evaluation) parseRatio(m v1alpha1.RatioMetric) (c comparison, err error) {
 	c = comparison{coldToo: true, limit: m.MaxRatio}
+	if e.request.IsRevert { // Above the limit, it may still fail less than the version that it replaces.
+		c.limit = ""
+	}
 	own := metrics.RequestCounters{Failed: []v1alpha1.Selector{m.Bad}, Total: []v1alpha1.Selector{m.Total}, Refused: optional(m.Refused)}
 	active := optional(m.Active)
 	if m.Signal != "" {

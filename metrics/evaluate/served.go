@@ -82,7 +82,7 @@ func (a *analysis) missingUsers() int {
 
 // countsUsers reports whether a request is about a step after which the canary has all traffic.
 func countsUsers(r *metrics.Request) bool {
-	if !r.CountsUsers || r.StepStart.IsZero() || isAfterRelease(r) {
+	if !r.CountsUsers || r.IsRevert || r.StepStart.IsZero() || isAfterRelease(r) {
 		return false
 	}
 

@@ -163,6 +163,9 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 		c.addNeighbors(name, metric.Role != v1alpha1.RoleAdvisory, o)
 		return
 	}
+	if metric.Role != v1alpha1.RoleAdvisory {
+		c.addFailing(name, o.failing)
+	}
 	c.addNotices(name, o)
 	c.NextLook = tally.Earlier(c.NextLook, o.next)
 	c.WindowEnd = tally.Later(c.WindowEnd, o.newest)
@@ -177,6 +180,20 @@ func (c *combination) add(template metrics.Template, metric v1alpha1.Metric, o o
 	case metric.Role != v1alpha1.RoleAdvisory:
 		c.require(name, o)
 	}
+}
+
+// addFailing merges which versions fail in a metric that is not advisory.
+func (c *combination) addFailing(name string, f failing) {
+	c.IsFailing = c.IsFailing || f.canary
+	c.IsStableFailing = c.IsStableFailing || f.stable
+	if f.onlyStable {
+		c.StableFails = cmp.Or(c.StableFails, name)
+	}
+}
+
+// looksHarmful reports whether any required metric has something against the canary.
+func (c *combination) looksHarmful() bool {
+	return c.Value == v1alpha1.VerdictFail || c.isSuspected || c.doubt != "" || c.Reason == ReasonNoWork
 }
 
 // awaitsGuardrail reports whether the outcome of a Guardrail counts as that of a required metric. A lack of requests
@@ -221,9 +238,6 @@ func (c *combination) require(name string, o outcome) {
 	}
 	if o.excess > 0 {
 		c.Declines = append(c.Declines, evidence.Decline{Metric: name, Message: o.message, Excess: o.excess, IsProven: !o.mayBeChance, IsFailure: o.value == v1alpha1.VerdictFail, IsBrief: o.isBrief, Slice: o.decliningSlice})
-	}
-	if o.stableFails {
-		c.StableFails = cmp.Or(c.StableFails, name)
 	}
 	if o.isDoubtful && (c.doubt == "" || o.isSkew && !c.isSkew) {
 		c.doubt, c.isSkew, c.identities = name+": "+o.message, o.isSkew, o.identities
@@ -275,6 +289,9 @@ func (c *combination) verdict() metrics.Verdict {
 	} else {
 		v.Doubt, v.IsSkew, v.LooksWorse, v.Findings = plaintext.Sanitize(c.doubt, maxMetricMessage), c.isSkew, c.worse != "", c.identities
 	}
+	if c.looksHarmful() { // The release would give it all traffic.
+		v.StableFails = ""
+	}
 	if c.NextLook.IsZero() {
 		v.NextLook, v.WindowEnd = c.nextBackground, tally.Later(c.WindowEnd, c.newestBackground)
 	}
@@ -304,6 +321,9 @@ func (c *combination) verdict() metrics.Verdict {
 		v.Reason, v.Message = ReasonMetricsPassed, "no metric is required: all are advisory"
 		if c.hasLeakCheck {
 			v.NoControl, v.Message = true, "no metric is required before the promotion"
+		}
+		if c.request.IsRevert {
+			v.Message = "a revert fails only by failed requests, and no required metric shows any"
 		}
 		if c.hasGuardrail {
 			v.NoControl, v.Message = true, "no guardrail has failed, and no other metric is required"

@@ -13,7 +13,7 @@ const mostSuccesses = 2.0 / 3
 // the canary ten times the traffic. The wait ends when a broken version would have failed.
 func (e *evaluation) awaitSuccesses() evidence.Wait {
 	m, r, since := e.comparison.measure, &e.request, e.stepStart()
-	if !r.IsWarmUpStep || r.IsUnexposed || r.IsAlone() || m.Kind() != judge.Errors {
+	if !r.IsWarmUpStep || r.IsRevert || r.IsUnexposed || r.IsAlone() || m.Kind() != judge.Errors {
 		return evidence.Wait{}
 	}
 	canary, stable, ok, _ := e.versions() // checkTotal reports the error.

@@ -159,7 +159,7 @@ func (e *evaluation) routedWork(m measure, canary, stable tally.Counted, hasPass
 func (e *evaluation) untilFirstWork(o outcome) outcome {
 	m := e.comparison
 	tooNew := o.reason == ReasonNoRequests && e.isStepNew() || o.reason == ReasonNotSeenYet && e.inGracePeriod(e.stepStart())
-	if tooNew && !e.routed() && !m.PerTime && m.By == nil && len(e.request.StablePods) > 0 && !e.request.StepStart.IsZero() {
+	if tooNew && !e.request.IsRevert && !e.routed() && !m.PerTime && m.By == nil && len(e.request.StablePods) > 0 && !e.request.StepStart.IsZero() {
 		o.reason = ReasonNoWork
 	}
 	return o
