@@ -18,8 +18,8 @@ type analysis struct {
 	metrics, byUrgency []*analyzedMetric
 	// lackedUsers is the latest result of missingUsers.
 	lackedUsers int
-	// isStableUnfit is the latest result of findStableUnfit.
-	isStableUnfit bool
+	// isStableUnfit and mayHarmStable are the latest results of findStableUnfit and findHarmToStable.
+	isStableUnfit, mayHarmStable bool
 }
 
 // analyzedMetric is a metric with its evidence and its latest outcome.
@@ -70,6 +70,7 @@ func (a *analysis) judge() (hasFailed bool) {
 
 	var isPending bool
 	a.isStableUnfit, isPending = a.findStableUnfit()
+	a.mayHarmStable = a.findHarmToStable()
 
 	for _, m := range a.metrics {
 		mayBeSetAside := isPending && comparesOtherThanFailures(m.Metric)
@@ -109,6 +110,9 @@ func (a *analysis) verdict() metrics.Verdict {
 		c.add(m.template, a.inEffect(m.Metric), o)
 	}
 	v := c.verdict()
+	if a.mayHarmStable {
+		v.StableFails = ""
+	}
 	if a.lacksAllRequests() {
 		v.Samples = evidence.SamplesUnseen
 	}

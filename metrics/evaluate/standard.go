@@ -36,6 +36,8 @@ func (a *analysis) whySetAside(m v1alpha1.Metric) string {
 		return ""
 	case a.request.IsRevert && (comparesOtherThanFailures(m) || m.Condition != nil):
 		return revertNote
+	case a.mayHarmStable && m.Neighbors != nil:
+		return ""
 	case a.isStableUnfit && comparesOtherThanFailures(m):
 		return stableFailingNote
 	}
@@ -108,6 +110,29 @@ func (a *analysis) findStableUnfit() (isUnfit, isPending bool) {
 	}
 
 	return false, isPending
+}
+
+// findHarmToStable reports whether the canary's calls may be why the stable version fails: they differ from its calls,
+// and it did well until this release. More traffic would then be no fix.
+func (a *analysis) findHarmToStable() bool {
+	callsDiffer := slices.ContainsFunc(a.metrics, func(m *analyzedMetric) bool {
+		return m.Neighbors != nil && m.Role != v1alpha1.RoleAdvisory && len(m.outcome.notices) > 0
+	})
+	if !callsDiffer || !a.isStableUnfit || a.request.HasStableFailed || a.request.IsRevert {
+		return false
+	}
+
+	return !slices.ContainsFunc(a.metrics, func(m *analyzedMetric) bool {
+		e := m.outcome.counted.requests
+		return m.Ratio != nil && m.Role != v1alpha1.RoleAdvisory && e != nil && e.mayHaveFailedBefore()
+	})
+}
+
+// mayHaveFailedBefore reports whether the stable version's failure may have begun before the release.
+func (e *evaluation) mayHaveFailedBefore() bool {
+	past, err := e.pastIfAny()
+
+	return err != nil || skew.Share(e.stableTimeline(tally.Counted{}, past).last()) >= failingShare
 }
 
 // isStableUnfit reports whether the stable version fails so many more requests than the canary that it is no standard.

@@ -132,3 +132,35 @@ func TestWhichVersionIsFailing(t *testing.T) {
 		}
 	}
 }
+
+// TestExtraCallsBesideFailingStable tells a fix from a canary that overloads a neighbor, so that the stable version fails.
+func TestExtraCallsBesideFailingStable(t *testing.T) {
+	for name, tc := range map[string]struct {
+		from  float64
+		isFix bool
+	}{
+		"FailedBefore": {from: -60, isFix: true},
+		"FailsSince":   {from: 200},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newCallers(600, []string{"c1"}, when("c", 0, callersEnd, "payments", callsPerRequest(3)), when("s", tc.from, callersEnd, "payments", callsFail(0.5)))
+			for i := range f.pods[:3] {
+				f.pods[i].failed = func(t float64) float64 { return math.Floor(15 * max(0, t-tc.from)) }
+			}
+
+			e := f.evaluator()
+			var v metrics.Verdict
+			for seconds := 160.0; seconds <= 400; seconds += 20 {
+				r := f.request(seconds, errorRate(""), clientCalls())
+				r.Weight = 500
+				v = verdictOf(t, e, r)
+				if (v.StableFails != "") != tc.isFix {
+					t.Fatalf("after %g s: got StableFails %q: %s", seconds, v.StableFails, v.Reason)
+				}
+			}
+			if hasFailed(v) == tc.isFix {
+				t.Errorf("got %s: %s", v.Value, v.Message)
+			}
+		})
+	}
+}
