@@ -284,10 +284,7 @@ func (s *Step) hasLowTraffic(lacked v1alpha1.GateReason, begin time.Time) bool {
 		// Keep the reason recorded at the timeout, because every later estimate is past due.
 		return lacked == v1alpha1.GateFewRequests
 	}
-
-	isLate := !s.Now.Before(due) && (v.PassAt.After(due) || v.MissingUsers > 0)
-
-	return v.SoonestPass.After(begin.Add(s.Terms.Patience)) || isLate
+	return v.SoonestPass.After(begin.Add(s.Terms.Patience)) || !s.Now.Before(due) && v.PassAt.After(due)
 }
 
 // passUnproven passes the gate without a verdict after a soak time with metrics of at least ImpliedHold.
@@ -340,6 +337,13 @@ func (s *Step) timeOut(g *Gate, low bool) {
 	if s.Verdict.IsIdle() {
 		missed += words.Because(words.Headline(s.Verdict.Message)) // This text is constant, so it causes no further status updates.
 	}
+
+	// Whoever has set onLowTraffic to Hold or Rollback wants no version to go on that has served nobody.
+	needsUsers := s.Verdict.MissingUsers > 0 && s.Terms.OnLowTraffic != v1alpha1.OnTimeoutAdvance
+	if action == v1alpha1.OnTimeoutAdvance && needsUsers {
+		action, missed = v1alpha1.OnTimeoutHold, missed+": the new version has not served users"
+	}
+
 	if isMeasuring(s.Verdict) {
 		action, missed = v1alpha1.OnTimeoutHold, missed+": a metric still needs measurements"
 	}

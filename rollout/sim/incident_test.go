@@ -118,7 +118,7 @@ func (env *environment) checkGoesBack(old, now *v1alpha1.RolloutStatus) {
 	hasEnded := slices.ContainsFunc(now.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result != v1alpha1.ResultPromoted && env.versionOf(h.Revision) == env.version(canary)
 	})
-	isFirstReturn := !slices.ContainsFunc(now.History, func(h v1alpha1.HistoryEntry) bool { return h.IsRevert() || h.Replaced == "" })
+	isFirstReturn := env.ledger.histories[env.coreOf(now.Stable.Revision)].replacedAt.IsZero()
 	if mayGoBack && env.isWayBack(canary, old) && isFirstReturn && !hasEnded && !now.Release.GoesBack {
 		env.violate("PreviousVersionIsRevert", "release %d of %s takes all steps", now.Release.Number, canary)
 	}
