@@ -83,11 +83,13 @@ func TestOnlyStableFails(t *testing.T) {
 		p.Spec.Containers[0].Env = append(p.Spec.Containers[0].Env, corev1.EnvVar{Name: "OUTAGE_FILE", Value: migrated})
 	}})
 	f.LoadGateway(rate / 4)
-	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: holdAt(25), Analysis: f.ErrorAnalysis()})
+	steps := holdAt(25)
+	steps[0].Gates.Approvals = []v1alpha1.ApprovalGate{{Name: "lead"}} // A fix skips the soak time, but not this.
+	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: steps, Analysis: f.ErrorAnalysis()})
 	f.Sample(baselinePeriod)
 	f.Must(os.WriteFile(migrated, nil, 0o600))
 	f.Push("v2", map[string]string{"OUTAGE_FILE": migrated + "-not"})
-	f.AwaitEvent(v1alpha1.ReasonStableFailing, "kubectl weir promote")
+	f.AwaitEvent(v1alpha1.ReasonStableFailing, "waits only for its approvals")
 	why := f.Weir(0, framework.Carol, "why", framework.Name)
 	t.Log(why)
 	if !strings.Contains(why, "The stable version fails") || !strings.Contains(why, "If v2 is the fix") || strings.Contains(why, "Nothing to do") {
