@@ -111,7 +111,7 @@ func (e *evaluation) compareScrapes(o outcome) (outcome, error) {
 	}
 
 	switch {
-	case canary.Successes > 0 && stable.HasFailingJob():
+	case canary.Successes > 0 && !canary.FailsUnlike(stable):
 		// A job that fails for both versions, as for a port without metrics, hides nothing.
 		o.samples = max(o.samples, evidence.SamplesPresent)
 	case e.isFoundOnlyWithTraffic(o, canary, stable):

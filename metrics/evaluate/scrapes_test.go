@@ -42,6 +42,8 @@ type targets struct {
 	labels map[string]string
 	// sidecars has the value of the second target's series for each version, by the first letter of the pods' names.
 	sidecars map[byte]float64
+	// hasIdlePort adds a target without metrics to each pod.
+	hasIdlePort bool
 }
 
 func (s *targets) Counters(ctx context.Context, selector v1alpha1.Selector, owners metrics.Owners, start, end time.Time) ([]metrics.Series, error) {
@@ -53,18 +55,25 @@ func (s *targets) Counters(ctx context.Context, selector v1alpha1.Selector, owne
 	for _, up := range all {
 		maps.Copy(up.Labels, s.labels)
 
-		value, ok := s.sidecars[up.Owner[0]]
-		if !ok {
-			continue
+		if value, ok := s.sidecars[up.Owner[0]]; ok {
+			all = append(all, otherTarget(up, "4191", value))
 		}
-		sidecar := metrics.Series{Owner: up.Owner, Labels: map[string]string{"__name__": "up", "job": "app", "instance": "10.0.0.1:4191"}}
-		for _, sample := range up.Samples {
-			sidecar.Samples = append(sidecar.Samples, metrics.Sample{Time: sample.Time, Value: value})
+		if s.hasIdlePort {
+			all = append(all, otherTarget(up, "7000", 0))
 		}
-		all = append(all, sidecar)
 	}
 
 	return all, err
+}
+
+// otherTarget returns the series up for another port of the same pod.
+func otherTarget(up metrics.Series, port string, value float64) metrics.Series {
+	other := metrics.Series{Owner: up.Owner, Labels: map[string]string{"__name__": "up", "job": "app", "instance": "10.0.0.1:" + port}}
+	for _, sample := range up.Samples {
+		other.Samples = append(other.Samples, metrics.Sample{Time: sample.Time, Value: value})
+	}
+
+	return other
 }
 
 func TestSamples(t *testing.T) {
@@ -113,6 +122,13 @@ func TestSamples(t *testing.T) {
 			edit: func(s *targets, _ *metrics.Request) {
 				s.pods[1].down = true
 				s.sidecars = map[byte]float64{'c': 1, 's': 1}
+			},
+		},
+		"failing scrapes beside a proxy and a port without metrics": {
+			metric: errorRate(""), seconds: 121, want: evidence.SamplesUnseen,
+			edit: func(s *targets, _ *metrics.Request) {
+				s.pods[1].down = true
+				s.sidecars, s.hasIdlePort = map[byte]float64{'c': 1, 's': 1}, true
 			},
 		},
 		"failing scrapes after a Service has switched": {

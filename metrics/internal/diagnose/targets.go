@@ -24,8 +24,8 @@ type Targets struct {
 	pods, absent, down int
 	// downTarget names a target of a pod that is down.
 	downTarget string
-	// failingTarget names a target whose job and port could be scraped in no pod.
-	failingTarget string
+	// failing has one target, without samples, for each job and port that could be scraped in no pod.
+	failing []metrics.Series
 }
 
 // Targets reads the scrapes of the pods, which s must name. It ignores those before start, when a pod of the same name
@@ -45,7 +45,7 @@ func (s Lookup) Targets(ctx context.Context, start time.Time) (Targets, error) {
 	return t, nil
 }
 
-// countScrapes finds the successful scrapes, and a job and port that have none.
+// countScrapes finds the successful scrapes, and the jobs and ports that have none.
 func (t *Targets) countScrapes(up []metrics.Series) {
 	scraped := map[endpoint]bool{}
 	for _, series := range up {
@@ -63,10 +63,15 @@ func (t *Targets) countScrapes(up []metrics.Series) {
 		}
 	}
 
-	failing := slices.IndexFunc(up, func(s metrics.Series) bool { return !scraped[endpointOf(s)] })
-	if failing >= 0 {
-		t.failingTarget = targetText(up[failing])
+	for _, series := range up {
+		if !scraped[endpointOf(series)] && !t.fails(endpointOf(series)) {
+			t.failing = append(t.failing, metrics.Series{Owner: series.Owner, Labels: series.Labels})
+		}
 	}
+}
+
+func (t Targets) fails(e endpoint) bool {
+	return slices.ContainsFunc(t.failing, func(up metrics.Series) bool { return endpointOf(up) == e })
 }
 
 // countPod adds a pod. It may be a target on several ports, of which only one has metrics.
@@ -84,10 +89,12 @@ func (t *Targets) countPod(pod string, up []metrics.Series) {
 }
 
 // HasFailingJob reports whether a job finds a port of the pods, but can scrape it in none.
-func (t Targets) HasFailingJob() bool { return t.failingTarget != "" }
+func (t Targets) HasFailingJob() bool { return len(t.failing) > 0 }
 
-// FailsUnlike reports whether a job fails for these pods, and none for those of the other version.
-func (t Targets) FailsUnlike(other Targets) bool { return t.HasFailingJob() && !other.HasFailingJob() }
+// FailsUnlike reports whether a job fails for a port of these pods, but not for that of the other version.
+func (t Targets) FailsUnlike(other Targets) bool {
+	return slices.ContainsFunc(t.failing, func(up metrics.Series) bool { return !other.fails(endpointOf(up)) })
+}
 
 // MissesPods reports whether at least half of the pods are not scraped at present.
 func (t Targets) MissesPods() bool { return t.pods > 0 && 2*(t.absent+t.down) >= t.pods }
@@ -104,7 +111,7 @@ func (t Targets) Explain() string {
 		return fmt.Sprintf("Prometheus has no target for %d of %d pods of the canary: "+
 			"check that the new version's annotations, labels and ports still fit the monitor or scrape configuration", t.absent, t.pods)
 	case t.HasFailingJob():
-		return fmt.Sprintf(failure, "one of their ports", t.failingTarget)
+		return fmt.Sprintf(failure, "one of their ports", targetText(t.failing[0]))
 	default:
 		return ""
 	}
