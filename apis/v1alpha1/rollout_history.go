@@ -93,6 +93,9 @@ type HistoryEntry struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	ReplacedVersionHash string `json:"replacedVersionHash,omitempty"`
+	// replacedFailing is true if the analysis had shown the replaced version to fail. A return to it takes all steps.
+	// +optional
+	ReplacedFailing bool `json:"replacedFailing,omitempty"`
 	// held is true if the version looked harmful when its release ended. It then needs a retry, like a failed one.
 	// +optional
 	Held bool `json:"held,omitempty"`

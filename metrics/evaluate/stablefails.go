@@ -59,12 +59,26 @@ func (e *evaluation) onlyStableFails(canary, stable tally.Counted) bool {
 
 	least := judge.LowerBound(min(stableBad, stableTotal), stableTotal, e.alpha)
 	most := 1 - judge.LowerBound(total-bad, total, e.alpha)
-	if least < failingShare || most >= least {
+	if least < failingShare || most >= least || !e.hasLastingFailure(stable) {
 		return false
 	}
 
 	// A version also avoids errors if it refuses requests, redirects them, or never answers.
 	return e.succeedsMoreOften(canary, stable) && e.answersItsShare(canary, stable)
+}
+
+// hasLastingFailure reports whether the stable version fails now, and did so a minute ago. A shorter failure, as when a
+// dependency restarts, may miss a small canary by chance.
+func (e *evaluation) hasLastingFailure(stable tally.Counted) bool {
+	past, err := e.pastIfAny()
+	if err != nil {
+		past = &tally.Past{} // The release itself will soon be long enough.
+	}
+
+	now := e.stableTimeline(stable, past)
+	earlier := timeline{now.Until(now.end().Add(-time.Minute)), now.step}
+
+	return skew.Share(now.newest()) >= failingShare && skew.Share(earlier.newest()) >= failingShare
 }
 
 // succeedsMoreOften reports whether most of the canary's answers in this step are successes, and clearly more than of
@@ -174,6 +188,13 @@ func (t timeline) last() (last judge.Counts) {
 	}
 
 	return last
+}
+
+// newest returns the counts of the shortest last period that has enough requests.
+func (t timeline) newest() judge.Counts {
+	tails := t.tails(0, judge.MinTotal)
+
+	return tails[len(tails)-1]
 }
 
 // lastMinute returns the counts of the last minute, or of more if that has too few requests.

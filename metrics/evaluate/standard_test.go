@@ -71,6 +71,18 @@ func TestStableFailsIsProvenSoon(t *testing.T) {
 	}
 }
 
+// TestBlipProvesNoFix checks that a version cannot skip its steps because stable has failed for a moment.
+func TestBlipProvesNoFix(t *testing.T) {
+	for _, seconds := range []float64{10, 30} {
+		in := incident{stable: failsBetween(20, 20+seconds, 0.5), canary: fails(0), weight: 0.05, rate: 100, lacksLatency: true}
+		for seed := range uint64(2) {
+			if v, at := in.draw(seed).until(t, 180, func(v metrics.Verdict) bool { return v.StableFails != "" }); v.StableFails != "" {
+				t.Errorf("seed %d: after %g s, a failure of %g s blames the stable version", seed, at, seconds)
+			}
+		}
+	}
+}
+
 // TestOnlyARealFixBlamesStable compares canaries without errors with a stable version that fails.
 func TestOnlyARealFixBlamesStable(t *testing.T) {
 	stable := func(status string, rate float64) exported { return answers(stablePair, "/items", status, rate) }

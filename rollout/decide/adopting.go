@@ -82,6 +82,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 	d.addHistory(result, d.howPromoted(message))
 	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
 	if result != v1alpha1.ResultPromoted {
+		d.forgetStableFailure() // The workload has moved on by itself.
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of %s: %s", st.Release.Number, d.name(canary), message))
 	} else {
 		how := d.byKind(cmp.Or(message, "the workload has adopted its pods"), "all pods are updated")
@@ -89,6 +90,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 		st.History[0].Replaced, st.History[0].ReplacedCore = st.Stable.Revision, st.Record.StableCore
 		st.History[0].ReplacedVersionHash, st.History[0].ReturnedInFreeze = d.stable.orEmpty().VersionHash, d.returnsInFreeze()
 		promoteCounters(st)
+		d.endStableFailure()
 		if !st.Release.PodFailures.LastTime.Before(st.History[0].EndTime) {
 			st.Release.PodFailures = v1alpha1.PodFailures{} // The watch would take them all for later ones.
 		}

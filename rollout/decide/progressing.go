@@ -373,7 +373,6 @@ func (d *draft) enterAtFullWeight(stage v1alpha1.Stage) {
 	if stage == v1alpha1.StageAdopting {
 		st.Record.StandIn, st.Release.StableDownSince = "", nil // The canary serves all traffic from now on.
 		st.Release.Reversible = d.delay > 0 && !d.takesPlaces() && !d.handedOver
-		d.endStableFailure()
 	}
 	st.Release.VerifiedAt, st.Release.DrainUntil, st.Release.PassedSteps = nil, nil, nil
 	st.Release.Gates = gate.OverruledHarm(st.Release.Gates) // The analysis still reads the time of the hold.

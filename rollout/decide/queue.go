@@ -9,8 +9,9 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// A release goes on although the workload has a newer template if onNewVersion is Queue, or if that
-// template may not begin. The workload's template is the queue, so only the newest version waits. The
+// A release goes on although the workload has a newer template if onNewVersion is Queue, if the release ends an
+// incident, or if that template may not begin.
+// The workload's template is the queue, so only the newest version waits. The
 // workload stays paused throughout, even while it adopts the canary, and so cannot start the queued version.
 
 // queued returns the revision that waits for the end of the release, or "".
@@ -20,6 +21,8 @@ func (o *observation) queued() string {
 	switch {
 	case !o.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
 		return ""
+	case o.stage.GoesUp() && o.endsIncident():
+		return t.Revision
 	case o.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !o.handedOver && o.whyNotBegin() != "":
 		return t.Revision
 	default:

@@ -108,10 +108,15 @@ func GoesBack(rollout *v1alpha1.Rollout, core string) bool {
 	return version{core: core}.isRevert(rollout.Status.History)
 }
 
-// isRevert reports whether v was stable, and has neither failed since nor been reverted itself.
+// isRevert reports whether v was stable, and has neither failed nor been reverted itself.
 func (v version) isRevert(history []v1alpha1.HistoryEntry) bool {
 	i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return v.isReplacedBy(&h) && changesVersion(h) })
-	if i < 0 || !v.goesBack(history) || history[i].IsRevert() || v.hasFailedSince(&history[i], history) {
+	if i < 0 || !v.goesBack(history) {
+		return false
+	}
+
+	successor := &history[i]
+	if successor.IsRevert() || successor.ReplacedFailing || v.hasFailedSince(successor, history) {
 		return false
 	}
 

@@ -152,8 +152,22 @@ func (o *observation) keepsPods() bool {
 	return c == v1alpha1.CauseFailed || c == v1alpha1.CauseDeadlineExceeded
 }
 
-// defaultScaleDownDelay is the default time for requests in flight to finish.
-const defaultScaleDownDelay = 30 * time.Second
+const (
+	// defaultScaleDownDelay is the default time for requests in flight to finish.
+	defaultScaleDownDelay = 30 * time.Second
+	// delayBeforeRevert replaces it if a revert waits for the rollback, because users may be failing meanwhile.
+	delayBeforeRevert = 3 * time.Second
+)
+
+// scaleDownDelay returns how long a rolled-back canary keeps its pods after it has lost its traffic. It needs live reads.
+func (o *observation) scaleDownDelay() time.Duration {
+	written := cmp.Or(o.in.Rollout.Spec.Capacity, &v1alpha1.Capacity{}).ScaleDownDelay
+	if o.st.Release.Cause == v1alpha1.CauseSuperseded && o.templateGoesBack() {
+		return written.Or(delayBeforeRevert)
+	}
+
+	return written.Or(defaultScaleDownDelay)
+}
 
 // awaitDrain waits for requests in flight. It records DrainUntil even without a delay, to mark the
 // traffic as stopped. Without spec.traffic, pods drain by themselves when they are deleted.
@@ -166,7 +180,7 @@ func (d *decider) awaitDrain() bool {
 		if !d.ensureCanaryFenced() { // A former leader may be about to scale it up as the fallback.
 			return false
 		}
-		delay, c := cmp.Or(d.in.Rollout.Spec.Capacity, &v1alpha1.Capacity{}).ScaleDownDelay.Or(defaultScaleDownDelay), d.canary
+		delay, c := d.scaleDownDelay(), d.canary
 		if !d.ownsCanary() || c.Size == 0 || c.Available == 0 && d.crash() != nil {
 			// Crashing pods have no requests, and they use up disruption budgets.
 			delay = 0

@@ -44,8 +44,13 @@ func shortcutOf(r *v1alpha1.ReleaseStatus, analysis *v1alpha1.Analysis) shortcut
 // shortcut returns the shortcut that the release may take now.
 func (o *observation) shortcut() shortcut {
 	s := shortcutOf(&o.st.Release, o.in.Rollout.Spec.Analysis)
-	if s == shortcutFix && !isCalm(o.verdict) {
-		return shortcutNone // It may fail in another way than stable.
+	if s != shortcutFix {
+		return s
+	}
+
+	// The version may fail in another way than stable, and stable may have recovered.
+	if !isCalm(o.verdict) || !o.verdict.IsStableFailing {
+		return shortcutNone
 	}
 
 	return s
@@ -71,10 +76,10 @@ func (s shortcut) String() string {
 	return "it is a revert"
 }
 
-// shorten returns what is left of the terms of a step. hasAllTraffic is true if the step leaves stable none.
-func (s shortcut) shorten(t gate.Terms, hasAllTraffic bool) gate.Terms {
+// shorten returns what is left of the terms of a step. isKept is the result of keeps.
+func (s shortcut) shorten(t gate.Terms, isKept bool) gate.Terms {
 	switch {
-	case s == shortcutNone, s == shortcutFix && hasAllTraffic:
+	case s == shortcutNone, s == shortcutFix && isKept:
 		return t
 	case s == shortcutExempt:
 		return gate.Terms{}
@@ -88,7 +93,7 @@ func (s shortcut) shorten(t gate.Terms, hasAllTraffic bool) gate.Terms {
 
 	// A revert waits for no metrics, and no doubt holds it. A failure still rolls it back.
 	short := gate.Terms{Jobs: t.Jobs, Approvals: t.Approvals}
-	if hasAllTraffic {
+	if isKept {
 		short.Hold = max(t.Hold, timeToFail(t))
 		short.Ungated = t.Ungated
 	}
@@ -112,21 +117,28 @@ func (o *observation) terms() gate.Terms {
 
 // shortTerms is like terms, for a release that may take a shortcut.
 func (p plan) shortTerms(s shortcut, st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis, n int32) gate.Terms {
-	hasAllTraffic := p.givesAllTraffic(p.at(st.Release.StepIndex), n) && st.Record.DesiredWeight == v1alpha1.FullWeight
+	isKept := p.keeps(s, p.at(st.Release.StepIndex), n) && st.Record.DesiredWeight == v1alpha1.FullWeight
 
-	return s.shorten(p.terms(st, analysis, n), hasAllTraffic)
+	return s.shorten(p.terms(st, analysis, n), isKept)
 }
 
-// givesAllTraffic reports whether a step leaves the stable version no traffic. Without spec.traffic, the stable pods of
-// a Deployment serve until the promotion.
-func (p plan) givesAllTraffic(s step, n int32) bool {
-	return (p.shielded || p.stateful) && s.exposure(n, p.sharing) == v1alpha1.FullWeight
+// keeps reports whether a shortcut keeps the soak time of a step, which takes the full weight. Even then, a Deployment
+// without spec.traffic shares the traffic with its stable pods. Only an untested version is worth that delay.
+func (p plan) keeps(s shortcut, candidate step, n int32) bool {
+	if candidate.exposure(n, p.sharing) < v1alpha1.FullWeight {
+		return false
+	}
+
+	return p.leavesStableIdle() || s == shortcutFix
 }
+
+// leavesStableIdle reports whether the stable version gets no traffic at the full weight.
+func (s sharing) leavesStableIdle() bool { return s.shielded || s.stateful }
 
 // isStop reports whether a release that takes a shortcut has to run step i.
 func (o *observation) isStop(i int32) bool {
 	s, n := o.plan.at(i), o.in.Target.Replicas
-	if len(s.gates.Approvals) > 0 || len(s.gates.Jobs) > 0 || o.plan.givesAllTraffic(s, n) {
+	if len(s.gates.Approvals) > 0 || len(s.gates.Jobs) > 0 || o.plan.keeps(o.shortcut(), s, n) {
 		return true
 	}
 
@@ -173,6 +185,14 @@ func (d *decider) maySkipStep() bool {
 	default:
 		return true
 	}
+}
+
+// endsIncident reports whether a release on a shortcut may have all traffic. Its rollback would give that back to the
+// version that fails, so a newer version does not supersede it.
+func (o *observation) endsIncident() bool {
+	hasShortcut := shortcutOf(&o.st.Release, o.in.Rollout.Spec.Analysis) != shortcutNone
+
+	return hasShortcut && o.shielded && !o.rolls && AllowedWeight(o.st) == v1alpha1.FullWeight
 }
 
 // followPredecessor records that the release goes back, if it follows the revert of a predecessor.

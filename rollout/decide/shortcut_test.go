@@ -13,14 +13,14 @@ import (
 )
 
 // historyOf returns the history of releases, which are listed oldest first. Each is the letter of a version. "<"
-// marks a revert, and "!" a version that was rolled back.
+// marks a revert, "+" a fix for a failing version, and "!" a version that was rolled back.
 func historyOf(releases string) []v1alpha1.HistoryEntry {
 	var history []v1alpha1.HistoryEntry
 
 	words := strings.Fields(releases)
 	stable := words[0]
 	for i, word := range words[1:] {
-		h := v1alpha1.HistoryEntry{Number: int64(i + 1), Core: word[:1], GoesBack: strings.Contains(word, "<")}
+		h := v1alpha1.HistoryEntry{Number: int64(i + 1), Core: word[:1], GoesBack: strings.Contains(word, "<"), ReplacedFailing: strings.Contains(word, "+")}
 		if strings.Contains(word, "!") {
 			h.Result, h.Cause = v1alpha1.ResultRolledBack, v1alpha1.CauseFailed
 		} else {
@@ -50,6 +50,8 @@ func TestGoesBack(t *testing.T) {
 		"before reverts were recorded":     {"a b a", "b", false},
 		"reverted along with a later one":  {"a b c a<", "b", false},
 		"reverted to a skipped version":    {"a c b<", "c", false},
+		"a version that was fixed":         {"a b c+", "b", false},
+		"the version before that":          {"a b c+", "a", true},
 		"a revert that has failed":         {"a b a<!", "a", false},
 	} {
 		r := &v1alpha1.Rollout{Status: v1alpha1.RolloutStatus{History: historyOf(tc.releases)}}
@@ -67,13 +69,14 @@ func TestFixTakesShortcut(t *testing.T) {
 	}{
 		"only stable fails":       {func(*Input) {}, true},
 		"no proof":                {func(in *Input) { in.Verdict.StableFails = "" }, false},
+		"stable has recovered":    {func(in *Input) { in.Verdict.IsStableFailing = false }, false},
 		"it looks worse":          {func(in *Input) { in.Verdict.LooksWorse = true }, false},
 		"it is idle":              {func(in *Input) { in.Verdict.Reason = evidence.ReasonNoWork }, false},
 		"a metric lacks samples":  {func(in *Input) { in.Verdict.Samples = evidence.SamplesMissing }, false},
 		"the analysis reports":    {func(in *Input) { in.Rollout.Spec.Analysis.Enforcement = v1alpha1.EnforcementReport }, false},
 		"a Freeze stops progress": {func(in *Input) { in.Fleet.NoGrowth = &gate.Freeze{WaitingFor: "a Freeze"} }, false},
 	} {
-		in := analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictNoFailure, StableFails: "errors"})
+		in := analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictNoFailure, StableFails: "errors", IsStableFailing: true})
 		in.Rollout.Spec.Steps[0].Gates = &v1alpha1.Gates{Hold: "10m"}
 		tc.edit(&in)
 
@@ -127,6 +130,27 @@ func TestDegradedEndsWithAllTraffic(t *testing.T) {
 		degraded := conditionOf(settled(in), v1alpha1.ConditionDegraded)
 		if degraded.Status == metav1.ConditionTrue != isFailing {
 			t.Errorf("the revert fails too: %t, and the condition is %+v", isFailing, degraded)
+		}
+	}
+}
+
+// TestDegradedAfterPromotion checks that a promotion ends the condition, unless the new version fails as well.
+func TestDegradedAfterPromotion(t *testing.T) {
+	for _, isFailing := range []bool{false, true} {
+		in := analyzed(time.Minute, v1alpha1.Analysis{}, gate.Verdict{Step: v1alpha1.VerdictPass, IsFailing: isFailing})
+		in.Rollout.Status.Release.Watch.Degraded = "errors: 50% fail"
+
+		// The analysis ends when the adoption begins.
+		d := newDecider(&in)
+		d.enterAtFullWeight(v1alpha1.StageAdopting)
+		display{d.describe(), &d.draft}.update()
+		in.Rollout.Status, in.Verdict = *d.st, nil
+
+		d = newDecider(&in)
+		d.finishAdopting(d.canary)
+
+		if watch := d.st.Release.Watch; (watch.Degraded != "") != isFailing || !d.st.History[0].ReplacedFailing {
+			t.Errorf("the new version fails too: %t, and got the watch %+v after %+v", isFailing, watch, d.st.History[0])
 		}
 	}
 }

@@ -57,11 +57,25 @@ func (d *draft) forgetStableFailure() {
 	r.Watch.Degraded = ""
 }
 
-// endStableFailure records that the new version replaces the stable one. If a revert has not helped, the service stays degraded.
+// endStableFailure records a promotion, whose history entry exists. If the new version fails too, the service stays degraded.
 func (d *draft) endStableFailure() {
-	if !d.st.Release.IsRevert() || !isFailing(d.verdict) {
-		d.forgetStableFailure()
+	st, failure := d.edit(), d.stableFailure()
+	st.History[0].ReplacedFailing = failure != ""
+
+	d.forgetStableFailure()
+	if d.failsToo() {
+		st.Release.Watch.Degraded = failure
 	}
+}
+
+// failsToo reports whether the new version fails many requests. The analysis ends before the adoption, so the condition
+// then keeps the answer.
+func (o *observation) failsToo() bool {
+	if o.old.Release.Stage == v1alpha1.StageAdopting {
+		return conditionOf(o.old, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonWorseThanBefore
+	}
+
+	return isFailing(o.verdict)
 }
 
 func isFailing(v *gate.Verdict) bool { return v != nil && v.IsFailing }
@@ -98,11 +112,13 @@ func (o *observation) hasStableRecovered() bool {
 
 // isServedByCanary reports whether the new version has taken all traffic from the stable one, and does not fail it.
 func (o *observation) isServedByCanary() bool {
-	if !o.stage.GoesUp() || o.available == 0 || isFailing(o.verdict) {
-		return false
-	}
-
 	switch {
+	case o.failsToo():
+		return false
+	case o.stage == v1alpha1.StageAdopting:
+		return true
+	case !o.stage.GoesUp(), o.available == 0:
+		return false
 	case o.routed:
 		return o.in.Route != nil && o.in.Route.Weight == v1alpha1.FullWeight
 	case o.switched:
@@ -159,7 +175,9 @@ func (d *draft) reportStableFailure() {
 func (o *observation) hasFreeWay() bool {
 	needsPerson := len(o.st.Release.PendingApprovals) > 0 || o.isSuspended() || o.isBanned()
 
-	return !needsPerson && o.freeze() == nil && !o.in.Rollout.Spec.Analysis.Reports()
+	soaksBesideStable := !o.leavesStableIdle() && !o.rolls
+
+	return !needsPerson && !soaksBesideStable && o.freeze() == nil && !o.in.Rollout.Spec.Analysis.Reports()
 }
 
 // isStableFailing reports whether pods that were found to fail have yet to be replaced.

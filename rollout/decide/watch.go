@@ -68,7 +68,7 @@ func (m monitor) watch() {
 // hasRecovered reports whether a degraded service does well again. The past that it is compared with may include a
 // failure that began before the latest release.
 func (o *observation) hasRecovered(v *gate.Verdict) bool {
-	isPastSuspect := IsWatchResumed(o.st) || o.st.Release.IsRevert()
+	isPastSuspect := IsWatchResumed(o.st) || len(o.st.History) > 0 && o.st.History[0].ReplacedFailing
 	if isPastSuspect && isFailing(v) {
 		return false
 	}
@@ -93,7 +93,7 @@ func (o *observation) degradedText() string {
 func (o *observation) goBackText() string {
 	remedy := "run " + words.Command("undo", o.reference())
 	switch tool, h := o.st.Workload.ManagedBy, o.st.History; {
-	case len(h) > 0 && (h[0].IsRevert() || h[0].Core == h[0].ReplacedCore):
+	case len(h) > 0 && (h[0].IsRevert() || h[0].ReplacedFailing || h[0].Core == h[0].ReplacedCore):
 		return "" // After a revert or a restart, there is no better version to go back to.
 	case tool.SyncsFromGit():
 		remedy = "revert the change in Git"

@@ -47,6 +47,7 @@ func (p *process) evaluateStable(ro *v1alpha1.Rollout) bool {
 	v.IsFailing = env.isFailing(v.Revision)
 	if v.IsFailing || env.hasOutage || env.cfg.Outages && !env.Calm && env.chance(2, 3) {
 		v.Value, v.Declines = v1alpha1.VerdictFail, declining()
+		env.incident.hasFailed[env.versionOf(v.Revision)] = true
 	}
 	if p.evaluated && p.evaluatedUID == ro.UID && p.verdict.Release == v.Release && p.verdict.StepStart.Equal(v.StepStart) && p.verdict.Value == v.Value {
 		return false

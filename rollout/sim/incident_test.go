@@ -21,6 +21,8 @@ type incident struct {
 	failing template
 	// provenIn is the latest release whose analysis has shown that only stable fails.
 	provenIn int64
+	// hasFailed marks the versions that have ever failed while they were stable.
+	hasFailed [maxTemplates + 1]bool
 }
 
 func incidentConfig(rng *rand.Rand) Config {
@@ -79,6 +81,7 @@ func (env *environment) showIncident(v *gate.Verdict, st *v1alpha1.RolloutStatus
 	if hasEvidence && weight > 0 && v.Value != v1alpha1.VerdictFail {
 		v.StableFails = "errors"
 		env.incident.provenIn = v.Release
+		env.incident.hasFailed[env.incident.failing] = true
 	}
 }
 
@@ -103,7 +106,8 @@ func (env *environment) hasAllTraffic(st *v1alpha1.RolloutStatus) bool {
 // checkGoesBack checks OnlyRevertsSkipSteps and PreviousVersionIsRevert for a status update.
 func (env *environment) checkGoesBack(old, now *v1alpha1.RolloutStatus) {
 	begins := now.Release.Number != old.Release.Number && stageOf(now) == v1alpha1.StageProgressing
-	if !begins && (old.Release.GoesBack || !now.Release.GoesBack) || now.Release.Revert || env.member.MayFollowRevert(now) {
+	turnsBack := now.Release.GoesBack && !old.Release.GoesBack
+	if !begins && !turnsBack || now.Release.Revert || env.member.MayFollowRevert(now) {
 		return
 	}
 
@@ -119,7 +123,8 @@ func (env *environment) checkGoesBack(old, now *v1alpha1.RolloutStatus) {
 		return h.Result != v1alpha1.ResultPromoted && env.versionOf(h.Revision) == env.version(canary)
 	})
 	isFirstReturn := env.ledger.histories[env.coreOf(now.Stable.Revision)].replacedAt.IsZero()
-	if mayGoBack && env.isWayBack(canary, old) && isFirstReturn && !hasEnded && !now.Release.GoesBack {
+	isGood := !hasEnded && !env.incident.hasFailed[env.version(canary)]
+	if mayGoBack && env.isWayBack(canary, now) && isFirstReturn && isGood && !now.Release.GoesBack {
 		env.violate("PreviousVersionIsRevert", "release %d of %s takes all steps", now.Release.Number, canary)
 	}
 }
@@ -143,7 +148,8 @@ func (env *environment) checkStaysDegraded(old, now *v1alpha1.RolloutStatus) {
 	wasKnown := old.Release.StableFailing != "" && env.isFailing(old.Stable.Revision) && env.incident.provenIn == old.Release.Number
 	hasSameStable := now.Stable.Revision == old.Stable.Revision && now.Workload.UID == old.Workload.UID
 	mayBeServed := now.Record.DesiredWeight == v1alpha1.FullWeight || env.anyWeight() && stageOf(now).GoesUp()
-	if !wasKnown || !hasSameStable || mayBeServed || env.rollout.live().Spec.Analysis == nil || now.Release.StableFailing == "" && stageOf(now).GoesUp() {
+	seemsRecovered := now.Release.StableFailing == "" && stageOf(now).GoesUp()
+	if !wasKnown || !hasSameStable || mayBeServed || seemsRecovered || env.rollout.live().Spec.Analysis == nil {
 		return
 	}
 

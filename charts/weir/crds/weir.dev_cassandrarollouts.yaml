@@ -1864,6 +1864,10 @@ spec:
                       description: replacedCore is the core hash of the replaced revision.
                       maxLength: 63
                       type: string
+                    replacedFailing:
+                      description: replacedFailing is true if the analysis had shown
+                        the replaced version to fail. A return to it takes all steps.
+                      type: boolean
                     replacedVersionHash:
                       description: replacedVersionHash is the version hash of the
                         replaced revision.
