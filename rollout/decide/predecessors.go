@@ -60,6 +60,16 @@ func (o *observation) followsRevert() bool {
 	return len(o.in.Fleet.Predecessors) > 0 && new(o.releasePushes()).FollowsRevert(o.in.Fleet.Predecessors)
 }
 
+// templateFollowsRevert is like followsRevert for the workload's template, whose release need not have begun.
+// It is false on cached reads.
+func (o *observation) templateFollowsRevert() bool {
+	if len(o.in.Fleet.Predecessors) == 0 || !o.isTemplateRead() {
+		return false
+	}
+
+	return new(o.templatePushes()).FollowsRevert(o.in.Fleet.Predecessors)
+}
+
 // releasePushes returns the pushes that have led to the running release.
 func (o *observation) releasePushes() predecessor.Version {
 	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: !o.st.Record.Early}

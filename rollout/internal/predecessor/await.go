@@ -47,6 +47,9 @@ func (v *Version) Await(entries []Entry, now time.Time) *Wait {
 	if v.Push.Revert || isPromoted(v.Push) { // A restart has the push of the stable version.
 		return nil
 	}
+	if v.FollowsRevert(entries) {
+		return nil
+	}
 	var worst *Wait
 	for i := range entries {
 		if w := v.await(&entries[i], now); w.State != "" && (worst == nil || w.severity() > worst.severity()) {
@@ -165,16 +168,6 @@ func (v *Version) lastWrite(m *match) time.Time {
 		times = append(times, m.push.Time.Time)
 	}
 	return slices.MaxFunc(times, time.Time.Compare)
-}
-
-// FollowsRevert reports whether the version goes back, and a predecessor in its cluster has reverted what it ran
-// when the stable version was promoted. The stable version may need that.
-func (v *Version) FollowsRevert(entries []Entry) bool {
-	since := v.stable().PromotionTime
-	return v.Push.Revert && !isPromoted(v.Push) && since != nil && slices.ContainsFunc(entries, func(e Entry) bool {
-		i := slices.IndexFunc(e.Pushes, func(p v1alpha1.Push) bool { return isPromoted(p) && !since.Before(p.PromotionTime) })
-		return e.ClusterRef.Name == "" && i > 0 && e.Pushes[i].Withdrawn && e.Pushes[i].VersionHash != e.Pushes[0].VersionHash
-	})
 }
 
 // IsSameWait reports whether two values of status.wait.predecessor are equal. Either may be nil.

@@ -16,7 +16,7 @@ type match struct {
 	isExact bool
 	// push is nil if the predecessor has none that fits.
 	push *v1alpha1.Push
-	// isReverted is true if push only takes back the one that belongs to the version.
+	// isReverted is true if the predecessor has taken back the push that belongs to the version.
 	isReverted bool
 	// isWayBack is true if the predecessor goes back from the stable version's images to those of the version.
 	// This Rollout may have skipped them.
@@ -30,55 +30,32 @@ func (v *Version) match(e *Entry) match {
 	if i < 0 {
 		return m
 	}
-	if later := v.laterPromotion(e, &m); later != nil && !isPromoted(pushes[i]) {
-		m.push, m.isExact = later, true
-		return m
+	isLater := !isPromoted(pushes[i]) && v.hasLaterPromotion(e, &m)
+	if isLater {
+		i, m.isExact = slices.IndexFunc(pushes, isPromoted), true
 	}
-	for i+1 < len(pushes) && m.fits(pushes[i+1]) && pushes[i+1].VersionHash == pushes[i].VersionHash {
+	for !isLater && i+1 < len(pushes) && m.fits(pushes[i+1]) && pushes[i+1].VersionHash == pushes[i].VersionHash {
 		i++
 	}
-	m.isReverted = m.changeRef != "" && takesBack(pushes[i:], v.firstPush().ChangeRef)
-	if m.push = &pushes[i]; !m.push.Revert || i+1 == len(pushes) {
+	m.push = &pushes[i]
+	m.isReverted = goesBackFrom(pushes[0], pushes[i:]) || v.isLeftOver(&m, pushes[i:])
+	if !m.push.Revert {
 		return m
 	}
-	reverted := pushes[i+1]
-	isRecent := func(p v1alpha1.Push) bool { return !p.Time.Add(QuietTime).Before(v.Push.Time.Time) }
-	isLaterChange := reverted.Time.After(v.Push.Time.Add(QuietTime)) && slices.ContainsFunc(pushes[i+1:], func(p v1alpha1.Push) bool {
-		undoesChange := p.Revert && isRecent(p) && !m.isNewRef
-		return p.VersionHash == m.push.VersionHash && m.fits(p) && v.cameWith(&m, p) && !undoesChange
-	})
-	m.isReverted = m.isReverted || m.fits(reverted) && (m.isNewRef || isRecent(*m.push)) && !isLaterChange
 	left := lastPromoted(pushes[i+1:]).ImagesHash
 	m.isWayBack = m.isExact && !m.push.Withdrawn && v.sharesNewImages(*m.push) && left != "" && left == v.stable().ImagesHash
 	return m
 }
 
-// laterPromotion returns a promoted push that is later than the version, if only the time can tell: nothing
-// identifies the change, or the lists no longer have all commits since.
-func (v *Version) laterPromotion(e *Entry, m *match) *v1alpha1.Push {
+// hasLaterPromotion reports whether the last promoted push is later than the version, if only the time can tell:
+// nothing identifies the change, or the lists no longer have all commits since.
+func (v *Version) hasLaterPromotion(e *Entry, m *match) bool {
 	first, p := v.firstPush(), lastPromoted(e.Pushes)
 	isListed := slices.ContainsFunc(v.Earlier, func(own v1alpha1.Push) bool { return own.ChangeRef == p.ChangeRef })
 	if m.isExact && (len(v.Earlier) < maxPushes-1 || first == v.Push || isListed) {
-		return nil
-	}
-	if !isReleased(p) || p.Revert || !p.Time.After(first.Time.Add(QuietTime)) {
-		return nil
-	}
-	return &p
-}
-
-// takesBack reports whether the first of the pushes undoes what a commit has changed in the template.
-func takesBack(pushes []v1alpha1.Push, changeRef string) bool {
-	version := pushes[0].VersionHash
-	i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.ChangeRef == changeRef })
-	if changeRef == "" || i <= 0 || !pushes[i].Withdrawn || pushes[i].VersionHash == version {
 		return false
 	}
-	// The template may also have come just before its annotation, and users may have gone back to that commit.
-	isOlder := func(p v1alpha1.Push) bool { return p.VersionHash == pushes[i].VersionHash && hasOwnRef(pushes, p) }
-	isSame := func(p v1alpha1.Push) bool { return p.VersionHash == pushes[i].VersionHash && p.ChangeRef == changeRef }
-	return (i+1 == len(pushes) || !isOlder(pushes[i+1]) || slices.ContainsFunc(pushes[i+1:], isSame)) &&
-		slices.ContainsFunc(pushes[i:], func(p v1alpha1.Push) bool { return p.VersionHash == version && isPromoted(p) && !p.Withdrawn })
+	return isReleased(p) && !p.Revert && p.Time.After(first.Time.Add(QuietTime))
 }
 
 // hasOwnRef reports whether no other version among the pushes has the change-ref of p.

@@ -26,7 +26,7 @@ func Record(pushes []v1alpha1.Push, push v1alpha1.Push, stable string, now time.
 	newer, isStable := len(pushes), push.VersionHash == stable
 	if i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return isPromoted(p) && p.VersionHash == push.VersionHash }); i >= 0 {
 		// To push a reverted version again is to go forward, unless that revert never took effect.
-		wasLeft := pushes[i].Withdrawn && revertsPast(pushes[:i])
+		wasLeft := pushes[i].Withdrawn && revertsPast(pushes[:i]) || wasTakenBack(pushes, i)
 		newer, push.Revert = i, !wasLeft
 		if isStable && (push.Revert || wasStable) {
 			push.PromotionTime, push.Degraded = pushes[i].PromotionTime, pushes[i].Degraded
@@ -50,9 +50,12 @@ func Record(pushes []v1alpha1.Push, push v1alpha1.Push, stable string, now time.
 }
 
 // Trim limits the pushes to the length of status.pushes. However many follow, it keeps those that have brought the
-// latest version and the given ones.
+// latest version, the given ones, and the last two sets of images.
 func Trim(pushes []v1alpha1.Push, versions ...string) []v1alpha1.Push {
 	for i := len(pushes) - 1; len(pushes) > maxPushes; i-- {
+		if bringsRecentImages(pushes, i) {
+			continue
+		}
 		hash := pushes[i].VersionHash
 		latest := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return p.VersionHash == hash })
 		first := latest
@@ -64,6 +67,24 @@ func Trim(pushes []v1alpha1.Push, versions ...string) []v1alpha1.Push {
 		}
 	}
 	return pushes
+}
+
+// bringsRecentImages reports whether pushes[i] is the oldest one with the latest images, or with those before them.
+// Their order tells a revert from the push that lands the change again.
+func bringsRecentImages(pushes []v1alpha1.Push, i int) bool {
+	hasThem := func(p v1alpha1.Push) bool { return hasSameImages(p, pushes[i]) }
+	if slices.ContainsFunc(pushes[i+1:], hasThem) {
+		return false
+	}
+
+	previous := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return !hasSameImages(p, pushes[0]) })
+
+	return previous >= 0 && (hasThem(pushes[0]) || hasThem(pushes[previous]))
+}
+
+// wasTakenBack reports whether a push that goes back from pushes[i] has been promoted.
+func wasTakenBack(pushes []v1alpha1.Push, i int) bool {
+	return slices.ContainsFunc(pushes[:i], func(p v1alpha1.Push) bool { return isPromoted(p) && goesBackFrom(p, pushes[i:]) })
 }
 
 // revertsPast reports whether one of the pushes has brought back a version that was stable before all of them.

@@ -49,9 +49,7 @@ func (w *Wait) Freeze() *gate.Freeze {
 		f.Remedy = "Push the same change to both workloads, with the same annotation " + v1alpha1.ChangeRefAnnotation
 	case v1alpha1.PredecessorAbandoned:
 		which(w.match.fate() + " " + w.match.name())
-		if f.Remedy = "Revert this version, or push a fix to both workloads"; w.match.changeRef != "" {
-			f.Remedy += " with the same annotation " + v1alpha1.ChangeRefAnnotation
-		}
+		f.Remedy = "Revert this version, or push " + w.match.fix(title)
 	case v1alpha1.PredecessorNotFound:
 		which("does not exist")
 		f.Remedy = "Create it in the same namespace, or correct spec.releaseAfter"
@@ -87,5 +85,17 @@ func (m *match) fate() string {
 		return "stayed degraded with"
 	default:
 		return "never promoted"
+	}
+}
+
+// fix names the push that ends the wait for a change that the predecessor has abandoned.
+func (m *match) fix(predecessor string) string {
+	switch {
+	case m.changeRef != "":
+		return "a fix to both workloads with the same new value of the annotation " + v1alpha1.ChangeRefAnnotation
+	case m.isReverted && m.images == "" && m.push.ImagesHash != "":
+		return "a fix with a new image to " + predecessor
+	default:
+		return "a fix to both workloads"
 	}
 }
