@@ -29,6 +29,7 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 	if begins && now.Release.Stage.GoesUp() {
 		m.released = append(m.released, v.manifest)
 	}
+	v.checkWayBack(m, old, now)
 	switch stage := now.Release.Stage; {
 	case !stage.GoesUp() && stage != v1alpha1.StageAdopting, now.Record.Bypassed, !begins && !grows && !isUnblocked:
 	case isExpedited && now.Release.ExpeditedBy != "", m.mayGoBack(version), now.Release.Revert: // H32 checks the last.
@@ -44,7 +45,10 @@ func (v *View) checkUpdate(m *Member, old, now *v1alpha1.RolloutStatus, isExpedi
 
 // mayGoBack reports whether a version may count as a revert or a restart.
 func (m *Member) mayGoBack(v Version) bool {
-	return m.latest().indexOf(v) >= 0 || m.pushedBack[v] || m.mayMisjudge(v)
+	if m.landsAgain(v) {
+		return false
+	}
+	return m.latest().indexOf(v) >= 0 || m.pushedBack[v] || m.mayMisjudge(v) || m.mayFollow(v, m.latest().stable().Version)
 }
 
 // mayMisjudge reports whether Weir may have missed or forgotten that a formerly stable version was reverted.
@@ -70,7 +74,9 @@ func (m *Member) goesBack(v Version) bool {
 		return i >= 0
 	}
 	first := m.firstPush(v)
-	isOlder := func(p push) bool { return r.indexOf(p.Version) >= 0 && r.indexOf(p.Version) < i }
+	isOlder := func(p push) bool {
+		return r.indexOf(p.Version) >= 0 && r.indexOf(p.Version) < i || m.predates(p.Version, v) && m.wasStable(p.Version)
+	}
 	return len(m.pushes) <= remembered && !slices.ContainsFunc(m.pushes[first+1:], isOlder)
 }
 
@@ -97,8 +103,14 @@ func (m *Member) isStableAfter(p push) bool { return !m.stableAt[p.Version].Befo
 func (v *View) checkStart(m *Member) {
 	for i := range v.links {
 		l := &v.links[i]
+		if m.landsAgain(v.manifest.Version) {
+			m.chain.result.Counts[countLandings] = 1
+		}
 		if m.followsBack(l, v.manifest.Version) {
 			continue
+		}
+		if m.isStillReverted(l, v.manifest.Version) {
+			m.env.Violate("N2", "%v begins, although %s runs the images that it was reverted to", v.manifest, l.Name)
 		}
 		m.chain.result.Counts[countStarts]++
 		if why := v.whyNotBegin(m, l); why != "" {
@@ -174,7 +186,7 @@ func (v *View) whyUnsettled(m *Member, l *link, change Manifest) string {
 		return "cannot be read"
 	case r.isDegraded():
 		return "is degraded"
-	case r.stayedDegraded[v.manifest.Version] && l.to.keeps(v.manifest.Version) && isExact && !m.chain.sharesImages:
+	case r.stayedDegraded[v.manifest.Version] && l.to.keeps(v.manifest.Version) && isExact && !m.chain.reusesImages():
 		return "has not recovered from the change"
 	case r.hasNewVersion() && !isExact && !slices.ContainsFunc(r.promoted, hasRef) && !m.hasLaterPromotion(l, change.Version):
 		return "has a version that is not promoted"
@@ -295,6 +307,9 @@ func (v *View) Decided(m *Member, in *decide.Input, d *decide.Decision) {
 		if hasEnded && other.Number == st.Release.Number { // Otherwise this one begins early, and that is about the last.
 			m.env.Violate("N4", "a predecessor delays a rollback: %s", other.Message)
 		}
+	}
+	if in.Fresh && v.mustFollow(m, version) {
+		m.env.Violate("N8", "version %d waits for %s, although a predecessor goes back", version, d.Waiting.Message)
 	}
 	if a := expedite(in, release, revision); m.goesBack(version) || a != nil && len(a.Status.Conditions) == 0 {
 		m.env.Violate("N4", "version %d waits for %s, expedited: %t", version, d.Waiting.Message, a != nil)
@@ -421,8 +436,12 @@ func (m *Member) MayStop() bool {
 // MayFollowRevert reports whether users have taken back both the member and a predecessor in its cluster, so that the
 // release in st may skip its soak times. The receiver may be nil.
 func (m *Member) MayFollowRevert(st *v1alpha1.RolloutStatus) bool {
-	return m != nil && m.mayGoBack(m.workload.VersionOf(st.Canary.Revision)) && slices.ContainsFunc(m.chain.Members, func(to *Member) bool {
-		return m.IsFollower() && to.cluster == m.cluster && to != m && slices.Contains(to.everPushedBack[:], true)
+	if m == nil {
+		return false
+	}
+	version := m.workload.VersionOf(st.Canary.Revision)
+	return m.mayFollow(version, m.workload.VersionOf(st.Stable.Revision)) || m.mayGoBack(version) && slices.ContainsFunc(m.chain.Members, func(to *Member) bool {
+		return m.IsFollower() && to.cluster == m.cluster && to != m && (slices.Contains(to.everPushedBack[:], true) || to.hasReturned())
 	})
 }
 

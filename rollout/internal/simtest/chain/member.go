@@ -28,6 +28,10 @@ type Member struct {
 	// hasRef is true if the team sets weir.dev/change-ref. git is its newest manifest.
 	hasRef bool
 	git    Manifest
+	// isStamped is true if a commit that brings back earlier images gives the member another template than it had.
+	isStamped bool
+	// changedAt is the time of the last push, or of the last status update with another version than the stable one.
+	changedAt time.Time
 	// inbox has the pushes that have yet to arrive, and pushes those that have, oldest first.
 	inbox, pushes []push
 	// reports has an entry for each status update, and for each deletion of the Rollout.
@@ -65,6 +69,8 @@ type report struct {
 	// rollout is nil if the Rollout does not exist.
 	rollout *v1alpha1.Rollout
 	status  predecessor.Status
+	// at is when it was written.
+	at time.Time
 	// template is the version that the controller has seen in the workload, or has had the time to see.
 	template Version
 	// promoted has the versions that were stable and were not reverted, oldest first. The last one is stable.
@@ -116,7 +122,7 @@ func (m *Member) do(action func()) {
 	c.now = m.env.Now
 	rollout, manifest := m.workload.Live()
 	if len(m.pushes) == 0 || m.pushes[len(m.pushes)-1].Manifest != manifest {
-		m.pushes = append(m.pushes, push{manifest, c.now})
+		m.pushes, m.changedAt = append(m.pushes, push{manifest, c.now}), c.now
 		m.pushedBack[manifest.Version] = m.latest().indexOf(manifest.Version) >= 0
 		m.everPushedBack[manifest.Version] = m.everPushedBack[manifest.Version] || m.pushedBack[manifest.Version]
 	}
@@ -135,7 +141,7 @@ func (m *Member) do(action func()) {
 
 // publish adds the report of a status that was decided at the given time.
 func (m *Member) publish(rollout *v1alpha1.Rollout, template Version, at time.Time) {
-	r := report{rollout: new(*rollout), status: predecessor.StatusOf(rollout), template: template}
+	r := report{rollout: new(*rollout), status: predecessor.StatusOf(rollout), at: m.env.Now, template: template}
 	if last := m.latest(); last.rollout != nil && last.rollout.UID == rollout.UID {
 		was, is := &last.rollout.Status, &rollout.Status
 		if r.stayedDegraded = last.stayedDegraded; was.Release.Watch.Degraded != "" && is.Release.Watch.StartTime == nil && is.Stable.Revision == was.Stable.Revision {
@@ -152,10 +158,16 @@ func (m *Member) publish(rollout *v1alpha1.Rollout, template Version, at time.Ti
 	if len(r.promoted) > 0 && stable != r.stable().Version {
 		m.wasBypassed = m.wasBypassed || stable != m.workload.VersionOf(m.latest().rollout.Status.Canary.Revision)
 	}
+	if i := r.indexOf(stable); i >= 0 && stable != r.stable().Version && m.landsAgain(stable) {
+		r.promoted = slices.Delete(slices.Clone(r.promoted), i, i+1) // That is no revert of the revert.
+	}
 	if i := r.indexOf(stable); i >= 0 {
 		r.promoted = r.promoted[:i+1]
 	} else if stable != 0 {
 		r.promoted = append(slices.Clip(r.promoted), push{Manifest{Version: stable}, at})
+	}
+	if last := m.latest(); last.hasNewVersion() || r.hasNewVersion() || last.template != template {
+		m.changedAt = m.env.Now
 	}
 	m.wasDegraded[stable] = m.wasDegraded[stable] || r.isDegraded()
 	m.reports, m.updatedAt = append(m.reports, r), m.env.Now

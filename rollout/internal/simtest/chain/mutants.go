@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,6 +48,16 @@ func editsOwn(edit func(*v1alpha1.Push)) Mutant {
 	}
 }
 
+// dropsOwn removes pushes from the Rollout's own list, but never the latest.
+func dropsOwn(isDropped func(v1alpha1.Push) bool) Mutant {
+	return func(in *decide.Input, _ *predecessor.Entry) {
+		if pushes := slices.Clone(in.Rollout.Status.Pushes); len(pushes) > 0 {
+			in.Rollout = new(*in.Rollout)
+			in.Rollout.Status.Pushes = pushes[:1+len(slices.DeleteFunc(pushes[1:], isDropped))]
+		}
+	}
+}
+
 // CheckMutants plants one defect at a time, and expects its invariant to fail.
 func (run Simulation) CheckMutants(t *testing.T) {
 	t.Helper()
@@ -82,6 +93,21 @@ func (run Simulation) CheckMutants(t *testing.T) {
 				e.Pushes = edited(e.Pushes, func(p *v1alpha1.Push) { p.Withdrawn = true })
 			}
 		}},
+		{"EditFrees", "N2", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
+		{"ForgetsSkipped", "N8", dropsOwn(func(p v1alpha1.Push) bool { return p.PromotionTime == nil })},
+		{"MissesOwnStamp", "N8", editsOwn(func(p *v1alpha1.Push) { p.ImagesHash = "" })},
+		{"MissesTheirStamp", "N8", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
+		{"FollowsWithNewImages", "N9", func(in *decide.Input, e *predecessor.Entry) {
+			editsOwn(func(p *v1alpha1.Push) {
+				if p.ImagesHash == "1" {
+					p.ImagesHash = cmp.Or(in.Target.ImagesHash, p.ImagesHash)
+				}
+			})(in, e)
+		}},
+		{"FollowsHoursLater", "N9", func(in *decide.Input, e *predecessor.Entry) {
+			editsTheirs(func(p *v1alpha1.Push) { p.Time.Time = in.Now })(in, e)
+		}},
+		{"LandsWithoutWaiting", "N1", dropsOwn(func(p v1alpha1.Push) bool { return p.ImagesHash == "2" && p.PromotionTime == nil })},
 		{"HidesMissing", "N6", mistakes(v1alpha1.PredecessorNotFound, v1alpha1.PredecessorWaiting)},
 		{"MissesRemoteCycle", "N6", func(_ *decide.Input, e *predecessor.Entry) { e.Chain = nil }},
 	} {

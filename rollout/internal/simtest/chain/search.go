@@ -14,6 +14,8 @@ const (
 	countStarts   = "releases after a predecessor"
 	countEarly    = "schedules with a release that began early"
 	countFinished = "last changes promoted everywhere"
+	countFollows  = "schedules with a release that has to follow a revert"
+	countLandings = "schedules in which a reverted change lands again"
 	countWait     = "schedules with the wait "
 )
 
@@ -37,6 +39,8 @@ func (run Simulation) Check(t *testing.T, pkg string, schedules uint64, limits s
 	}
 	perThousand(countStarts, 400)
 	perThousand(countFinished, 200)
+	perThousand(countFollows, 5)
+	perThousand(countLandings, 5)
 	if !strings.Contains(pkg, "statefulset") { // A StatefulSet can wait only with its newest template.
 		perThousand(countEarly, 1)
 	}

@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"time"
@@ -12,7 +13,9 @@ import (
 type team struct {
 	// usesRefs is true if commits set weir.dev/change-ref. sharesImages gives version 3 the images of version 2.
 	usesRefs, sharesImages bool
-	commits                int
+	// stamps has, for a version that differs from an earlier one only in its stamp or settings, that earlier one.
+	stamps  [len(versionSet{})]Version
+	commits int
 	// head and previous are the last two commits.
 	head, previous Manifest
 }
@@ -21,8 +24,15 @@ func (t *team) images(v Version) string {
 	if t.sharesImages && v == 3 {
 		v = 2
 	}
-	return strconv.Itoa(int(v))
+	return strconv.Itoa(int(cmp.Or(t.stamps[v], v)))
 }
+
+func (t *team) hasImagesOf(v Version) func(push) bool {
+	return func(p push) bool { return t.images(p.Version) == t.images(v) }
+}
+
+// reusesImages reports whether images cannot tell all versions apart.
+func (t *team) reusesImages() bool { return t.sharesImages || slices.Max(t.stamps[:]) > 0 }
 
 func (t *team) newCommit(v Version) Manifest {
 	t.commits++
@@ -31,6 +41,7 @@ func (t *team) newCommit(v Version) Manifest {
 
 // install lets Weir take over version 1, and commits version 2.
 func (c *Chain) install() {
+	story := c.drawStory()
 	c.head = c.newCommit(1)
 	for _, m := range c.Members {
 		m.send(c.head, 0)
@@ -40,6 +51,10 @@ func (c *Chain) install() {
 		c.runUntil(c.now.Add(time.Minute))
 	}
 	c.commit(c.newCommit(2), nil, nil)
+	if story != nil {
+		story()
+		return
+	}
 	c.runUntil(c.now.Add(pick(c, time.Second, 40*time.Second, 3*time.Minute, time.Hour)))
 }
 
@@ -135,7 +150,7 @@ func (c *Chain) commit(change Manifest, skipped, unchanged *Member) {
 		}
 		for _, l := range m.links {
 			byRef := m.hasRef && l.to.hasRef
-			if !byRef && (!l.isRemote() || c.sharesImages) || byRef && (unchanged != nil || change.Ref == c.previous.Ref) {
+			if !byRef && (!l.isRemote() || c.reusesImages()) || byRef && (unchanged != nil || change.Ref == c.previous.Ref) {
 				m.unordered[own.Version], m.unordered[c.previous.Version] = true, true
 			}
 		}
@@ -170,9 +185,7 @@ func (c *Chain) finish() {
 	c.commit(c.newCommit(c.Versions), nil, nil)
 	for _, m := range c.Members {
 		c.runUntil(time.Time{})
-		if r := m.latest().rollout; r != nil && r.Status.Release.Stage.GoesUp() {
-			m.request(v1alpha1.ActionPromote)
-		}
+		m.promote()
 	}
 	if c.settle(); !isNew {
 		return
