@@ -34,17 +34,20 @@ func (e *Evidence) WhyNoSeries(selector promql.Selector, isHistogram bool) (stri
 	})
 }
 
-// WhyUnseen explains why the source has no samples of the canary's pods, or returns "".
-func (e *Evidence) WhyUnseen() string {
+// WhyUnlabeled explains that the series of the measure lack the labels that assign them to a pod, or returns "".
+func (e *Evidence) WhyUnlabeled() string {
 	selectors := slices.Concat(e.measure.Total, e.measure.Bad)
 	if len(selectors) == 0 {
 		return ""
 	}
-	return e.explain("unseen "+selectors[0].String(), func(ctx context.Context) (string, error) {
-		if why, isSure, _ := e.lookup().Unlabeled(ctx, selectors[0]); isSure { // It only improves a message.
-			return why, nil
+
+	return e.explain("unlabeled "+selectors[0].String(), func(ctx context.Context) (string, error) {
+		why, isSure, err := e.lookup().Unlabeled(ctx, selectors[0])
+		if !isSure {
+			return "", err
 		}
-		return e.lookup(tally.Canary).ExplainUnscraped(ctx)
+
+		return why, nil
 	})
 }
 
@@ -73,7 +76,7 @@ func (e *Evidence) explain(key string, find func(context.Context) (string, error
 		}
 
 		why, err := find(ctx)
-		if failure, ok := errors.AsType[*metrics.Error](err); ok && failure.Failure == metrics.SourceUnavailable {
+		if isOutage(err) {
 			return last.why, nil
 		}
 
@@ -81,6 +84,15 @@ func (e *Evidence) explain(key string, find func(context.Context) (string, error
 		return why, nil
 	})
 	return why
+}
+
+// isOutage reports whether a query has failed without a refusal by the source, so that the next one may succeed.
+func isOutage(err error) bool {
+	if failure, ok := errors.AsType[*metrics.Error](err); ok {
+		return failure.Failure == metrics.SourceUnavailable
+	}
+
+	return err != nil
 }
 
 // search is the state of a lookup that is repeated each diagnosisInterval until it has found something.
@@ -125,7 +137,7 @@ func (e *Evidence) IsJVM() (bool, error) {
 		}
 		names, err := metrics.FindNames(ctx, e.source, ownersOf(r.pods(tally.Canary), MaxPastPods), r.Now, func(name string) bool { return strings.Contains(name, "jvm_memory") })
 		// A source that refuses to list names must not prevent every rollback.
-		if failure, ok := errors.AsType[*metrics.Error](err); err != nil && (!ok || failure.Failure == metrics.SourceUnavailable) {
+		if isOutage(err) {
 			return false, err
 		}
 		*s = search{isFound: slices.ContainsFunc(names, func(name string) bool { return strings.Contains("_"+name, "_jvm_") }), at: r.Now}
