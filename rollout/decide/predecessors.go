@@ -70,6 +70,16 @@ func (o *observation) templateFollowsRevert() bool {
 	return new(o.templatePushes()).FollowsRevert(o.in.Fleet.Predecessors)
 }
 
+// templateLeavesRelease reports whether the workload's template takes back the running release, while a predecessor
+// goes back too. It is false on cached reads.
+func (o *observation) templateLeavesRelease() bool {
+	if len(o.in.Fleet.Predecessors) == 0 || !o.isTemplateRead() {
+		return false
+	}
+
+	return new(o.templatePushes()).LeavesWithRevert(releaseVersion(&o.st.Record), o.in.Fleet.Predecessors)
+}
+
 // releasePushes returns the pushes that have led to the running release.
 func (o *observation) releasePushes() predecessor.Version {
 	r, pushes, v := &o.st.Record, o.st.Pushes, predecessor.Version{HasBegun: !o.st.Record.Early}

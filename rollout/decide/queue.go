@@ -76,6 +76,8 @@ func (o *observation) whyNotQueue() string {
 	switch {
 	case o.templateKind() == versionPrevious:
 		return "it goes back to an earlier version"
+	case o.templateFollowsRevert(), o.templateLeavesRelease():
+		return "it goes back together with a predecessor"
 	case o.restoresImages():
 		return "it goes back to the stable images"
 	case o.canQueue:
