@@ -63,7 +63,7 @@ func (run Simulation) CheckMutants(t *testing.T) {
 	t.Helper()
 	const schedules = 10_000
 	// The search for a rare defect begins at a seed that has shown it.
-	first := map[string]uint64{"IgnoresDegraded": 258, "ForgetsDegraded": 475, "GrowsAfterRevert": 1697, "NeverForgives": 666}
+	first := map[string]uint64{"IgnoresDegraded": 305, "ForgetsDegraded": 3555, "GrowsAfterRevert": 3628, "NeverForgives": 666}
 	for _, c := range []struct {
 		name, invariant string
 		mutant          Mutant
@@ -99,7 +99,7 @@ func (run Simulation) CheckMutants(t *testing.T) {
 		{"MissesTheirStamp", "N8", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
 		{"FollowsWithNewImages", "N9", func(in *decide.Input, e *predecessor.Entry) {
 			editsOwn(func(p *v1alpha1.Push) {
-				if p.ImagesHash == "1" {
+				if p.ImagesHash == "1" && len(e.Pushes) > 0 && e.Pushes[0].Revert {
 					p.ImagesHash = cmp.Or(in.Target.ImagesHash, p.ImagesHash)
 				}
 			})(in, e)

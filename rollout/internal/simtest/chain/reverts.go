@@ -201,3 +201,9 @@ func (m *Member) isStillReverted(l *link, v Version) bool {
 
 	return wasSeen && !slices.ContainsFunc(since, isFix)
 }
+
+// TakesBack reports whether users have taken the member back to v from the stable or the running version in st, and
+// another workload in its cluster back too. The receiver may be nil.
+func (m *Member) TakesBack(v Version, st *v1alpha1.RolloutStatus) bool {
+	return m != nil && (m.mayFollow(v, m.workload.VersionOf(st.Stable.Revision)) || m.mayFollow(v, m.workload.VersionOf(st.Canary.Revision)))
+}

@@ -31,7 +31,7 @@ func (c *Chain) drawStory() func() {
 
 	switch draw {
 	case 0:
-		return c.revertToSkipped
+		return pick(c, c.revertToSkipped, c.revertToSkipped, c.revertToSkipped, c.pushDuringRevert)
 	case 1:
 		c.stamps[3] = 1
 		return c.revertPromoted
@@ -57,6 +57,17 @@ func (c *Chain) revertToSkipped() {
 func (c *Chain) revertPromoted() {
 	c.promoteAll()
 	c.revertAndLand(1, 2)
+}
+
+// pushDuringRevert reverts version 2 in all members but the last, which gets a new version instead.
+func (c *Chain) pushDuringRevert() {
+	c.promoteAll()
+
+	last := c.Members[len(c.Members)-1]
+	c.commit(c.newCommit(1), last, nil)
+	last.send(Manifest{3, c.head.Ref}, pick(c, 0, 20*time.Second, 5*time.Minute))
+	last.unordered[3] = true // No predecessor gets it.
+	c.pass(6 * time.Minute)
 }
 
 // revertAndLand goes back from one version to another, and may then land the change again.
