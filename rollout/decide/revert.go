@@ -143,8 +143,9 @@ func (v version) hasFailedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.His
 // templateGoesBack reports whether the release of the workload's template would be a revert. It needs live reads.
 func (o *observation) templateGoesBack() bool {
 	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st.History)
+	isRevert := isEarlier || o.templateFollowsRevert()
 
-	return isEarlier && o.pastFailure() == nil || o.isExempt()
+	return isRevert && o.pastFailure() == nil || o.isExempt()
 }
 
 // IsExempt reports whether spec.expedite.revertsWithin exempts the version with the given core hash from all gates.
