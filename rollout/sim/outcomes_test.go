@@ -8,6 +8,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/simtest/chain"
 )
 
 // This file checks U1 and U3 to U5. They rest on what users have done, not on the step that the core has chosen.
@@ -89,7 +90,7 @@ func (env *environment) checkSuperseded(p *process, old *v1alpha1.RolloutStatus)
 	if c == nil || c.ownerUID != t.uid || min(c.size, c.available, t.replicas) == 0 || !t.paused || l.bypassed || l.displaced || l.revived || p.backends[0].MissesCanary {
 		return // Users do not reach the release, or Weir does not hold the workload.
 	}
-	if !l.histories[env.version(t.template)].replacedAt.IsZero() {
+	if !l.histories[env.version(t.template)].replacedAt.IsZero() || env.member.TakesBack(chain.Version(env.version(t.template)), old) {
 		return // To go back is to revert the release too.
 	}
 	next := *old
