@@ -5,6 +5,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
+	"github.com/weir-dev/weir/rollout/internal/simtest/chain"
 )
 
 // The checks in this file compare what users did with what pods run. They ignore the step that Weir records.
@@ -102,7 +103,8 @@ func (env *environment) checkSuperseded(r *reconciler, old *v1alpha1.RolloutStat
 	lost := old.Release.VerifiedAt != nil && old.Canary.AvailableReplicas > 0 && r.read.replicas > 1 && allowedPods(&v1alpha1.Rollout{Spec: r.rollout.Spec, Status: *old}, r.read.replicas) > 0
 	serves = serves || lost && r.sawRevision(old.Canary.Revision) && r.read.current != r.read.template
 	frozen := r.fleet.NoStart != nil && env.isFreezable(old.Release.Number+1, r.read.template.String())
-	if serves && frozen && !slices.Contains(env.earlier, r.read.template.core()) && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
+	goesBack := slices.Contains(env.earlier, r.read.template.core()) || env.member.TakesBack(chain.Version(r.read.template.core()), old)
+	if serves && frozen && !goesBack && r.rollout.Status.Release.Cause == v1alpha1.CauseSuperseded {
 		env.Violate("U3", "the frozen push of %s ends release %d", r.read.template, old.Release.Number)
 	}
 }
