@@ -114,9 +114,15 @@ func (m *Member) hasReturned() bool {
 	return m.lastReturn(func(from, _ Version) bool { return m.wasStable(from) }) >= 0
 }
 
-// predates reports whether another version has images that were pushed before v.
+// predates reports whether another version has images that were pushed before the first push of v that Weir has seen.
 func (m *Member) predates(other, v Version) bool {
-	return other != v && slices.ContainsFunc(m.pushes[:max(m.firstPush(v), 0)], m.chain.hasImagesOf(other))
+	for i, p := range m.pushes {
+		if p.Version == v && (i+1 == len(m.pushes) || m.hasShown(p, m.pushes[i+1].at)) {
+			return other != v && slices.ContainsFunc(m.pushes[:i], m.chain.hasImagesOf(other))
+		}
+	}
+
+	return other != v
 }
 
 // lastReturn returns the index of the last push of images that the workload had before some other version, or -1.
@@ -157,7 +163,10 @@ func (v *View) checkWayBack(m *Member, old, now *v1alpha1.RolloutStatus) {
 
 	version, stable := m.workload.VersionOf(now.Canary.Revision), m.workload.VersionOf(now.Stable.Revision)
 	begins := now.Release.Number != old.Release.Number
-	if begins && v.mustFollow(m, version) {
+	isRetry := slices.ContainsFunc(now.History, func(h v1alpha1.HistoryEntry) bool {
+		return h.Result != v1alpha1.ResultPromoted && h.Cause != v1alpha1.CauseSuperseded && m.workload.VersionOf(h.Revision) == version
+	})
+	if begins && !isRetry && v.mustFollow(m, version) {
 		if m.chain.result.Counts[countFollows] = 1; !now.Release.GoesBack && !now.Release.Revert {
 			m.env.Violate("N8", "version %d takes its steps, although a predecessor goes back", version)
 		}
