@@ -21,6 +21,8 @@
 //	N7  the chain comes to rest, and then nothing is written
 //	N8  if users take a workload and a predecessor in its cluster back to earlier images, the workload waits for no
 //	    predecessor and skips its steps, even if it has never run them or its template has a new stamp
-//	N9  no other version skips its steps unless it was stable: not one with new images, not one that comes long after
-//	    the revert, and not the reverted change when it lands again, for which N1 holds too
+//	N9  a reverted change that lands again takes its steps, and N1 holds for it
+//
+// Each workload checks by itself that only reverts skip steps. [Member.MayFollowRevert] tells it which versions may
+// follow a predecessor: none with new images, and none that comes long after the revert.
 package chain

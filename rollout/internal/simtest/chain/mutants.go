@@ -63,7 +63,7 @@ func (run Simulation) CheckMutants(t *testing.T) {
 	t.Helper()
 	const schedules = 10_000
 	// The search for a rare defect begins at a seed that has shown it.
-	first := map[string]uint64{"IgnoresDegraded": 305, "ForgetsDegraded": 3555, "GrowsAfterRevert": 3628, "NeverForgives": 666}
+	first := map[string]uint64{"IgnoresDegraded": 305, "ForgetsDegraded": 4442, "GrowsAfterRevert": 3628, "NeverForgives": 666}
 	for _, c := range []struct {
 		name, invariant string
 		mutant          Mutant
@@ -97,15 +97,19 @@ func (run Simulation) CheckMutants(t *testing.T) {
 		{"ForgetsSkipped", "N8", dropsOwn(func(p v1alpha1.Push) bool { return p.PromotionTime == nil })},
 		{"MissesOwnStamp", "N8", editsOwn(func(p *v1alpha1.Push) { p.ImagesHash = "" })},
 		{"MissesTheirStamp", "N8", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
-		{"FollowsWithNewImages", "N9", func(in *decide.Input, e *predecessor.Entry) {
+		{"FollowsWithNewImages", "OnlyRevertsSkipSteps", func(in *decide.Input, e *predecessor.Entry) {
 			editsOwn(func(p *v1alpha1.Push) {
 				if p.ImagesHash == "1" && len(e.Pushes) > 0 && e.Pushes[0].Revert {
 					p.ImagesHash = cmp.Or(in.Target.ImagesHash, p.ImagesHash)
 				}
 			})(in, e)
 		}},
-		{"FollowsHoursLater", "N9", func(in *decide.Input, e *predecessor.Entry) {
-			editsTheirs(func(p *v1alpha1.Push) { p.Time.Time = in.Now })(in, e)
+		{"FollowsHoursLater", "OnlyRevertsSkipSteps", func(in *decide.Input, e *predecessor.Entry) {
+			editsTheirs(func(p *v1alpha1.Push) {
+				if p.Revert && p.PromotionTime != nil && in.Now.Sub(p.Time.Time) > time.Hour {
+					p.Time.Time = in.Now.Add(-20 * time.Minute)
+				}
+			})(in, e)
 		}},
 		{"LandsWithoutWaiting", "N1", dropsOwn(func(p v1alpha1.Push) bool { return p.ImagesHash == "2" && p.PromotionTime == nil })},
 		{"HidesMissing", "N6", mistakes(v1alpha1.PredecessorNotFound, v1alpha1.PredecessorWaiting)},

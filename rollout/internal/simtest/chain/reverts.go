@@ -122,7 +122,7 @@ func (m *Member) predates(other, v Version) bool {
 		}
 	}
 
-	return other != v
+	return false
 }
 
 // lastReturn returns the index of the last push of images that the workload had before some other version, or -1.
@@ -161,7 +161,7 @@ func (v *View) checkWayBack(m *Member, old, now *v1alpha1.RolloutStatus) {
 		return
 	}
 
-	version, stable := m.workload.VersionOf(now.Canary.Revision), m.workload.VersionOf(now.Stable.Revision)
+	version := m.workload.VersionOf(now.Canary.Revision)
 	begins := now.Release.Number != old.Release.Number
 	isRetry := slices.ContainsFunc(now.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result != v1alpha1.ResultPromoted && h.Cause != v1alpha1.CauseSuperseded && m.workload.VersionOf(h.Revision) == version
@@ -174,10 +174,6 @@ func (v *View) checkWayBack(m *Member, old, now *v1alpha1.RolloutStatus) {
 
 	if !now.Release.GoesBack || old.Release.GoesBack && !begins {
 		return
-	}
-
-	if !m.wasStable(version) && !m.mayFollow(version, stable) && !m.wasBypassed {
-		m.env.Violate("N9", "version %d skips its steps, although it follows no revert", version)
 	}
 
 	wentBack := len(now.History) > 0 && now.History[0].GoesBack && now.History[0].Result == v1alpha1.ResultPromoted
