@@ -21,6 +21,7 @@ func (a app) stamp(version, commit string) {
 // TestRevertToSkippedVersion checks that a joint revert skips the steps of a version that never ran here, and that
 // the reverted change takes them in order when it lands again.
 func TestRevertToSkippedVersion(t *testing.T) {
+	t.Parallel()
 	for name, push := range map[string]func(a app, version, commit string){
 		"marked":  app.push,
 		"plain":   func(a app, version, _ string) { a.push(version, "") },
@@ -65,6 +66,7 @@ func TestRevertToSkippedVersion(t *testing.T) {
 
 // TestUnrelatedPush checks that a fix ends the wait for a predecessor that was reverted, and an edit of its resources does not.
 func TestUnrelatedPush(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct{ before, change, fix, remedy string }{
 		"marked": {"a", "b", "c", "the same new value of the annotation"},
 		"plain":  {remedy: "a fix with a new image to Rollout web"},
