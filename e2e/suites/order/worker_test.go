@@ -157,7 +157,7 @@ func TestFrequentCommits(t *testing.T) {
 	abortedPods(time.Now())
 }
 
-// TestBothGoBack checks that a revert skips its soak time once the predecessor goes back too.
+// TestBothGoBack checks that a revert with a new stamp skips its soak time once the predecessor goes back too.
 func TestBothGoBack(t *testing.T) {
 	web, worker := webAndWorker(t)
 	web.setHold("1s")
@@ -166,7 +166,7 @@ func TestBothGoBack(t *testing.T) {
 	worker.awaitPromotion(1)
 	web.setHold(framework.UntilEnded)
 	worker.setHold(framework.UntilEnded)
-	worker.push("v1", "")
+	worker.stamp("v1", "c")
 	worker.await("the step", framework.ReleaseAtStep(2, 0))
 	web.push("v1", "")
 	worker.awaitPromotion(2)
