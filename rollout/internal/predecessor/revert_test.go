@@ -224,6 +224,7 @@ func TestHeldAfterRevert(t *testing.T) {
 		{"edit after a commit that reverts", refs + "api:v1@c web:v2@c api:v1+memory@c 1m promote:api", "Abandoned"},
 		{"settings with a new annotation", refs + "api:v1@b api:v1+flag@c web:v2@c 1m promote:api", ""},
 		{"new image with the old annotation", refs + "api:v1@b api:v3@b 1m promote:api", ""},
+		{"settings with the stable images", refs + "api:v1+flag@c web:v1+flag@c 5m api:v1@d web:v1+flag@d 1m", "Abandoned"},
 		{"stamped commit that reverts", refs + "api:v1+c@c web:v2+c@c 1m promote:api", "Abandoned"},
 		{"stamped revert after the promotion", refs + "promote:api api:v1+c@c 1m promote:api", "Abandoned"},
 	} {

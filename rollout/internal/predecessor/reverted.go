@@ -26,6 +26,11 @@ func (v *Version) isLeftOver(m *match, pushes []v1alpha1.Push) bool {
 
 // isRevertedBy reports whether pushes[0] takes back the change that the version came with, or that its images did.
 func (v *Version) isRevertedBy(m *match, pushes []v1alpha1.Push) bool {
+	if m.changeRef != "" && takesBack(pushes, v.firstPush().ChangeRef) {
+		return true
+	}
+
+	// A version that goes back itself may have come with the revert, rather than with the change.
 	arrival, hasReturned := v.arrival()
 	if !hasReturned && v.losesChange(m, pushes, false) {
 		return true
