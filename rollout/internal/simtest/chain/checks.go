@@ -457,7 +457,7 @@ func (m *Member) isInStep(l *link) bool {
 		own.Ref, other.Ref = "", ""
 	}
 	return own == other && !isAboutOlder && !l.report().hasNewVersion() && !l.to.wasDegraded[own.Version] &&
-		l.to.keeps(own.Version)
+		l.to.keeps(own.Version) && !m.looksLeftOver(l, own.Version)
 }
 
 // checkLastChange checks N5.

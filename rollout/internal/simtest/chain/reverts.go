@@ -210,5 +210,25 @@ func (m *Member) isStillReverted(l *link, v Version) bool {
 // TakesBack reports whether users have taken the member back to v from the stable or the running version in st, and
 // another workload in its cluster back too. The receiver may be nil.
 func (m *Member) TakesBack(v Version, st *v1alpha1.RolloutStatus) bool {
-	return m != nil && (m.mayFollow(v, m.workload.VersionOf(st.Stable.Revision)) || m.mayFollow(v, m.workload.VersionOf(st.Canary.Revision)))
+	if m == nil {
+		return false
+	}
+
+	running := m.workload.VersionOf(st.Canary.Revision)
+	leavesRunning := m.lastReturn(func(from, to Version) bool { return from == running && to == v }) >= 0
+	goesBackToo := func(to *Member) bool { return to != m && to.cluster == m.cluster && to.hasReturned() }
+
+	return m.mayFollow(v, m.workload.VersionOf(st.Stable.Revision)) || leavesRunning && slices.ContainsFunc(m.chain.Members, goesBackToo)
+}
+
+// looksLeftOver reports whether v is a predecessor's revert, and Weir has missed the push that makes it one here too.
+func (m *Member) looksLeftOver(l *link, v Version) bool {
+	first := m.firstPush(v)
+	if first <= 0 || l.to.lastReturn(func(_, to Version) bool { return to == v }) < 0 {
+		return false
+	}
+
+	before := m.pushes[first-1]
+
+	return m.chain.hasImagesOf(v)(before) || !m.hasShown(before, m.pushes[first].at)
 }
