@@ -218,6 +218,7 @@ func TestHeldAfterRevert(t *testing.T) {
 		{"stamped revert", "api:v1+a web:v1 1h api:v2+b web:v2 5m api:v1+c 1m promote:api", "Abandoned"},
 		{"stamped revert of a later change", "api:v1+a web:v1 1h api:v2+b web:v2 1m promote:api api:v3+c 5m api:v2+d 1m promote:api", ""},
 		{"only a stamp here", "api:v1+a web:v1+a 1h api:v2+b web:v1+b 5m api:v1+c web:v1+c 1m promote:api", ""},
+		{"revert with settings that fail", "api:v1 web:v1 1h api:v2 web:v2 promote:api 1h api:v1+flag web:v1+flag 5m api:v2 1m", "Abandoned"},
 		{"settings landed again", "api:v1 web:v1 1h api:v1+flag web:v2 5m api:v1 5m api:v1+flag 1m promote:api", ""},
 
 		{"edit with the old annotation", refs + "api:v1@b api:v1+memory@b 1m promote:api", "Abandoned"},

@@ -30,13 +30,26 @@ func (v *Version) isRevertedBy(m *match, pushes []v1alpha1.Push) bool {
 		return true
 	}
 
-	// A version that goes back itself may have come with the revert, rather than with the change.
-	arrival, hasReturned := v.arrival()
-	if !hasReturned && v.losesChange(m, pushes, false) {
-		return true
+	if !v.hasNewImages() {
+		return !v.takesBackItsHalf(pushes) && v.losesChange(m, pushes, false)
 	}
 
-	return v.hasNewImages() && arrival.losesChange(m, pushes, hasReturned)
+	arrival, hasReturned := v.arrival()
+
+	return !hasReturned && v.losesChange(m, pushes, false) || arrival.losesChange(m, pushes, hasReturned)
+}
+
+// takesBackItsHalf reports whether the version goes back from the push that came with what pushes[0] reverts.
+func (v *Version) takesBackItsHalf(pushes []v1alpha1.Push) bool {
+	left := slices.IndexFunc(v.Earlier, func(p v1alpha1.Push) bool { return p.VersionHash != v.Push.VersionHash })
+	if left < 0 || len(pushes) == 1 || !goesBackFrom(v.Push, v.Earlier[left:]) {
+		return false
+	}
+
+	reverted := pushes[1]
+	distance := reverted.Time.Sub(v.firstPush().Time.Time).Abs()
+
+	return isWithin(distance, reverted, v.Earlier[left])
 }
 
 // arrival returns the version that has brought the images of v. hasReturned is true if users have gone back to them since.
@@ -51,11 +64,6 @@ func (v *Version) arrival() (_ Version, hasReturned bool) {
 		if i > n && !hasSameImages(pushes[i-1], v.Push) {
 			hasReturned = true
 		}
-	}
-
-	// The stable images may have had many changes of settings since, each of which stands for itself.
-	if !v.hasNewImages() {
-		hasReturned = goesBackFrom(v.Push, pushes[oldestOfVersion(pushes, 0)+1:])
 	}
 
 	return Version{Push: pushes[first], Earlier: pushes[first+1:]}, hasReturned
