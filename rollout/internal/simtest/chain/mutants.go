@@ -1,6 +1,7 @@
 package chain
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -47,12 +48,22 @@ func editsOwn(edit func(*v1alpha1.Push)) Mutant {
 	}
 }
 
+// dropsOwn removes pushes from the Rollout's own list, but never the latest.
+func dropsOwn(isDropped func(v1alpha1.Push) bool) Mutant {
+	return func(in *decide.Input, _ *predecessor.Entry) {
+		if pushes := slices.Clone(in.Rollout.Status.Pushes); len(pushes) > 0 {
+			in.Rollout = new(*in.Rollout)
+			in.Rollout.Status.Pushes = pushes[:1+len(slices.DeleteFunc(pushes[1:], isDropped))]
+		}
+	}
+}
+
 // CheckMutants plants one defect at a time, and expects its invariant to fail.
 func (run Simulation) CheckMutants(t *testing.T) {
 	t.Helper()
 	const schedules = 10_000
 	// The search for a rare defect begins at a seed that has shown it.
-	first := map[string]uint64{"IgnoresDegraded": 258, "ForgetsDegraded": 475, "GrowsAfterRevert": 1697, "NeverForgives": 666}
+	first := map[string]uint64{"IgnoresDegraded": 305, "ForgetsDegraded": 4442, "GrowsAfterRevert": 3628, "NeverForgives": 666}
 	for _, c := range []struct {
 		name, invariant string
 		mutant          Mutant
@@ -82,6 +93,25 @@ func (run Simulation) CheckMutants(t *testing.T) {
 				e.Pushes = edited(e.Pushes, func(p *v1alpha1.Push) { p.Withdrawn = true })
 			}
 		}},
+		{"EditFrees", "N2", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
+		{"ForgetsSkipped", "N8", dropsOwn(func(p v1alpha1.Push) bool { return p.PromotionTime == nil })},
+		{"MissesOwnStamp", "N8", editsOwn(func(p *v1alpha1.Push) { p.ImagesHash = "" })},
+		{"MissesTheirStamp", "N8", editsTheirs(func(p *v1alpha1.Push) { p.ImagesHash = p.VersionHash })},
+		{"FollowsWithNewImages", "OnlyRevertsSkipSteps", func(in *decide.Input, e *predecessor.Entry) {
+			editsOwn(func(p *v1alpha1.Push) {
+				if p.ImagesHash == "1" && len(e.Pushes) > 0 && e.Pushes[0].Revert {
+					p.ImagesHash = cmp.Or(in.Target.ImagesHash, p.ImagesHash)
+				}
+			})(in, e)
+		}},
+		{"FollowsHoursLater", "OnlyRevertsSkipSteps", func(in *decide.Input, e *predecessor.Entry) {
+			editsTheirs(func(p *v1alpha1.Push) {
+				if p.Revert && p.PromotionTime != nil && in.Now.Sub(p.Time.Time) > time.Hour {
+					p.Time.Time = in.Now.Add(-20 * time.Minute)
+				}
+			})(in, e)
+		}},
+		{"LandsWithoutWaiting", "N1", dropsOwn(func(p v1alpha1.Push) bool { return p.ImagesHash == "2" && p.PromotionTime == nil })},
 		{"HidesMissing", "N6", mistakes(v1alpha1.PredecessorNotFound, v1alpha1.PredecessorWaiting)},
 		{"MissesRemoteCycle", "N6", func(_ *decide.Input, e *predecessor.Entry) { e.Chain = nil }},
 	} {
