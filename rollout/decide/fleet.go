@@ -85,7 +85,7 @@ func (d *decider) awaitTurn() bool {
 	case !d.in.Fresh:
 		return d.awaitLiveRead() // The caches show neither a revert nor what the push did to the Services.
 	}
-	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.templateGoesBack()}
+	next := v1alpha1.NextStatus{Revision: d.in.Target.Revision, Revert: d.isTemplateRevert()}
 	var wait Waiting
 	switch freeze := d.templateBlocker(); {
 	case freeze != nil && d.mayBeginEarly():
@@ -175,13 +175,19 @@ func (o *observation) templateBlocker() *gate.Freeze {
 // templateFreeze returns the Freeze, window or predecessor that keeps the workload's template from beginning unless
 // it is expedited, or nil.
 func (o *observation) templateFreeze() *gate.Freeze {
-	if f := o.in.Fleet.NoStart; f != nil && !o.isExempt() && !o.templateVersion().isReturn(o.old.History) {
+	if f := o.in.Fleet.NoStart; f != nil && !o.templatePassesFreezes() {
 		return f
 	}
 	if !o.in.Fresh && len(o.in.Fleet.Predecessors) > 0 {
 		return &gate.Freeze{WaitingFor: "spec.releaseAfter"} // The caches do not show which version it is.
 	}
 	return o.templatePredecessor().Freeze()
+}
+
+// templatePassesFreezes reports whether the workload's template goes back in a way that no Freeze or window stops. A
+// follower has to, because its predecessor's previous version does.
+func (o *observation) templatePassesFreezes() bool {
+	return o.isExempt() || o.templateVersion().isReturn(o.old.History) || o.templateFollowsRevert()
 }
 
 // freeze returns what keeps the running release from growing: a Freeze, a window, a predecessor, a MetricSource or the
@@ -197,7 +203,7 @@ func (o *observation) freeze() *gate.Freeze {
 // step counts as a new one.
 func (o *observation) scheduledFreeze() *gate.Freeze {
 	switch r := &o.st.Release; {
-	case !o.stage.GoesUp(), r.Revert, r.ExpeditedBy != "":
+	case !o.stage.GoesUp(), r.Revert, r.ExpeditedBy != "", r.GoesBack && o.followsRevert():
 		return nil
 	case recordedVersion(o.st).asPromoted(o.old.History).isReturn(o.old.History):
 		return o.releasePredecessor().Freeze()

@@ -113,7 +113,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.recordTraffic()
 	st.Record.StableCore = cmp.Or(d.stable.orEmpty().Core, st.Record.StableCore)
 	before, expedite := *st, d.approvals.NextExpedite()
-	goesBack, isExempt := d.templateGoesBack(), d.isExempt()
+	goesBack, isExempt := d.isTemplateRevert(), d.isExempt()
 	st.Record.Early = d.in.Fresh && expedite == nil && d.mayBeginEarly()
 	d.newRelease()
 	d.approvals = gate.ApprovalsFor(subjectOf(d.in), nil)

@@ -44,7 +44,7 @@ func (o *observation) whyNotBegin() string {
 		return ""
 	case freeze != nil && !isQuietTime(freeze):
 		return "it waits for " + freeze.WaitingFor
-	case f.IsFull && !o.templateGoesBack() && (o.stableAvailable > 0 || o.canQueue && !o.isDownAfterRollback()) && !o.mayPassSlotOn(false):
+	case f.IsFull && !o.isTemplateRevert() && (o.stableAvailable > 0 || o.canQueue && !o.isDownAfterRollback()) && !o.mayPassSlotOn(false):
 		return "it needs " + o.slotText()
 	default:
 		return ""
@@ -102,7 +102,7 @@ func (o *observation) whyNotQueue() string {
 		return "the release cannot go on: " + o.in.Problems[0].Message
 	case o.fallback() != fallbackNone:
 		return "the stable version" + o.shortageText()
-	case o.templateGoesBack():
+	case o.isTemplateRevert():
 		return "it is a revert that skips the steps"
 	case o.scheduledFreeze() != nil:
 		return "the release has to wait, and the newer version does not"

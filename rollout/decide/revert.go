@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/internal/predecessor"
 )
 
 // A version identifies a template in the history. Without a hash, informational labels and annotations count.
@@ -103,13 +104,14 @@ func (o *observation) returnsInFreeze() bool {
 	return o.in.Fleet.NoStart != nil && v.isReturn(history) && v.replacement(history).ExpeditedBy == ""
 }
 
-// GoesBack reports whether the release of the version with the given core hash would be a revert, which skips the steps.
-func GoesBack(rollout *v1alpha1.Rollout, core string) bool {
-	return version{core: core}.isRevert(rollout.Status.History)
+// IsRevert reports whether the release of the version with the given core hash would be a revert, which skips the steps.
+func IsRevert(rollout *v1alpha1.Rollout, core string) bool {
+	return version{core: core}.isRevert(&rollout.Status)
 }
 
 // isRevert reports whether v was stable, and has neither failed nor been reverted itself.
-func (v version) isRevert(history []v1alpha1.HistoryEntry) bool {
+func (v version) isRevert(st *v1alpha1.RolloutStatus) bool {
+	history := st.History
 	i := slices.IndexFunc(history, func(h v1alpha1.HistoryEntry) bool { return v.isReplacedBy(&h) && changesVersion(h) })
 	if i < 0 || !v.goesBack(history) {
 		return false
@@ -117,6 +119,11 @@ func (v version) isRevert(history []v1alpha1.HistoryEntry) bool {
 
 	successor := &history[i]
 	if successor.IsRevert() || successor.ReplacedFailing || v.hasFailedSince(successor, history) {
+		return false
+	}
+
+	// The history does not show a revert to a version that was skipped, or to a template that carries its commit.
+	if predecessor.WasReverted(st.Pushes, replacedBy(successor).hash) {
 		return false
 	}
 
@@ -145,9 +152,9 @@ func (v version) hasFailedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.His
 	})
 }
 
-// templateGoesBack reports whether the release of the workload's template would be a revert. It needs live reads.
-func (o *observation) templateGoesBack() bool {
-	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st.History)
+// isTemplateRevert reports whether the release of the workload's template would be a revert. It needs live reads.
+func (o *observation) isTemplateRevert() bool {
+	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st)
 	isRevert := isEarlier || o.templateFollowsRevert()
 
 	return isRevert && o.pastFailure() == nil || o.isExempt()

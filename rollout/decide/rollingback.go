@@ -162,7 +162,7 @@ const (
 // scaleDownDelay returns how long a rolled-back canary keeps its pods after it has lost its traffic. It needs live reads.
 func (o *observation) scaleDownDelay() time.Duration {
 	written := cmp.Or(o.in.Rollout.Spec.Capacity, &v1alpha1.Capacity{}).ScaleDownDelay
-	if o.st.Release.Cause == v1alpha1.CauseSuperseded && o.templateGoesBack() {
+	if o.st.Release.Cause == v1alpha1.CauseSuperseded && o.isTemplateRevert() {
 		return written.Or(delayBeforeRevert)
 	}
 

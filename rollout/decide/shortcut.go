@@ -198,7 +198,11 @@ func (o *observation) endsIncident() bool {
 // followPredecessor records that the release goes back, if it follows the revert of a predecessor.
 func (d *draft) followPredecessor() {
 	// A pruned status would lose the field, and the event would repeat.
-	if d.stage != v1alpha1.StageProgressing || d.st.Release.GoesBack || d.in.IsPruned || !d.followsRevert() {
+	if d.stage != v1alpha1.StageProgressing || d.st.Release.GoesBack || d.in.IsPruned {
+		return
+	}
+
+	if d.harm() != nil || !d.followsRevert() { // Only a person ends a hold.
 		return
 	}
 

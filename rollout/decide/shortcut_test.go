@@ -33,7 +33,7 @@ func historyOf(releases string) []v1alpha1.HistoryEntry {
 	return history
 }
 
-func TestGoesBack(t *testing.T) {
+func TestIsRevert(t *testing.T) {
 	for name, tc := range map[string]struct {
 		releases, pushed string
 		want             bool
@@ -55,9 +55,23 @@ func TestGoesBack(t *testing.T) {
 		"a revert that has failed":         {"a b a<!", "a", false},
 	} {
 		r := &v1alpha1.Rollout{Status: v1alpha1.RolloutStatus{History: historyOf(tc.releases)}}
-		if got := GoesBack(r, tc.pushed); got != tc.want {
+		if got := IsRevert(r, tc.pushed); got != tc.want {
 			t.Errorf("%s: after %s, %s is a revert: %t", name, tc.releases, tc.pushed, got)
 		}
+	}
+}
+
+// TestRevertedImageIsNoRevert goes back from b by its image, with a template that was never stable, and pushes b again.
+func TestRevertedImageIsNoRevert(t *testing.T) {
+	promoted := gate.Second(now)
+	r := &v1alpha1.Rollout{Status: v1alpha1.RolloutStatus{History: historyOf("a b c"), Pushes: []v1alpha1.Push{
+		{VersionHash: "c", ImagesHash: "v1", PromotionTime: promoted},
+		{VersionHash: "b", ImagesHash: "v2", PromotionTime: promoted},
+		{VersionHash: "a", ImagesHash: "v1", PromotionTime: promoted},
+	}}}
+
+	if IsRevert(r, "b") {
+		t.Error("the version that was reverted would skip its steps")
 	}
 }
 

@@ -33,7 +33,7 @@ func (o *observation) lacksSource() bool {
 // templateNeedsSource reports whether the workload's template has to wait for the source. It needs live reads.
 func (o *observation) templateNeedsSource() bool {
 	isRestart := o.in.Target.version() == o.stableVersion()
-	goesBack := o.templateGoesBack() || o.templateVersion().isReturn(o.old.History)
+	goesBack := o.isTemplateRevert() || o.templateVersion().isReturn(o.old.History)
 	return o.lacksSource() && !isRestart && !goesBack && o.approvals.NextPromote() == nil
 }
 

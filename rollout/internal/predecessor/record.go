@@ -82,6 +82,13 @@ func bringsRecentImages(pushes []v1alpha1.Push, i int) bool {
 	return previous >= 0 && (hasThem(pushes[0]) || hasThem(pushes[previous]))
 }
 
+// WasReverted reports whether users have gone back from a version since its last promotion, even if only by its images.
+func WasReverted(pushes []v1alpha1.Push, versionHash string) bool {
+	i := slices.IndexFunc(pushes, func(p v1alpha1.Push) bool { return isPromoted(p) && p.VersionHash == versionHash })
+
+	return i >= 0 && wasTakenBack(pushes, i)
+}
+
 // wasTakenBack reports whether a push that goes back from pushes[i] has been promoted.
 func wasTakenBack(pushes []v1alpha1.Push, i int) bool {
 	return slices.ContainsFunc(pushes[:i], func(p v1alpha1.Push) bool { return isPromoted(p) && goesBackFrom(p, pushes[i:]) })
