@@ -183,8 +183,8 @@ func (d *decider) inheritWait() {
 	case WaitMissingData, WaitTimedOut, WaitShare:
 		d.isInherited = lacksVerdict || takesOverWith(EffectPin) // A step without traffic has its Services pinned.
 	case WaitPredecessor:
-		// In a step, a new process fences the partition before it looks at the gates.
-		d.isInherited = d.stage.GoesUp() && takesOverWith(EffectSetPartition)
+		// In a step, a new process fences the partition and gets a verdict before it looks at the predecessors.
+		d.isInherited = d.stage.GoesUp() && (lacksVerdict || takesOverWith(EffectSetPartition))
 	default:
 	}
 	if d.isInherited = d.isInherited || old.Wait.Reason != "" && takesOverWith(EffectFencePod); d.isInherited {

@@ -21,7 +21,7 @@ func (o *observation) queued() string {
 	switch {
 	case !o.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
 		return ""
-	case o.stage.GoesUp() && o.endsIncident():
+	case o.endsIncident():
 		return t.Revision
 	case o.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !o.handedOver && o.whyNotBegin() != "":
 		return t.Revision

@@ -190,9 +190,7 @@ func (d *decider) maySkipStep() bool {
 // endsIncident reports whether a release on a shortcut may have all traffic. Its rollback would give that back to the
 // version that fails, so a newer version does not supersede it.
 func (o *observation) endsIncident() bool {
-	hasShortcut := shortcutOf(&o.st.Release, o.in.Rollout.Spec.Analysis) != shortcutNone
-
-	return hasShortcut && o.shielded && !o.rolls && AllowedWeight(o.st) == v1alpha1.FullWeight
+	return o.shielded && !o.rolls && hasFullShortcut(o.st, o.in.Rollout.Spec.Analysis)
 }
 
 // followPredecessor records that the release goes back, if it follows the revert of a predecessor.

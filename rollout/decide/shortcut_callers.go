@@ -6,23 +6,29 @@ import "github.com/weir-dev/weir/apis/v1alpha1"
 // would fail throughout the last soak time. So once a release on a shortcut has the full weight, the user's Services
 // select its pods too.
 
-// mayTakeOtherCallers reports whether the release does that at its last step. A load balancer with a propagation
-// delay would lose requests if a Service moved in one write.
-func (o *observation) mayTakeOtherCallers() bool {
-	hasShortcut := shortcutOf(&o.st.Release, o.in.Rollout.Spec.Analysis) != shortcutNone
-
-	return hasShortcut && o.routed && o.delay == 0 && !o.rolls
+// MayServeAllCallers reports whether a status allows that.
+func MayServeAllCallers(rollout *v1alpha1.Rollout) bool {
+	return hasFullShortcut(&rollout.Status, rollout.Spec.Analysis)
 }
 
-// maySelectCanary reports whether one of the user's Services may select the canary now, although routes lead to it.
+// hasFullShortcut reports whether a release has reached the full weight by a shortcut.
+func hasFullShortcut(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis) bool {
+	hasShortcut := shortcutOf(&st.Release, analysis) != shortcutNone
+
+	return hasShortcut && st.Release.Stage.GoesUp() && AllowedWeight(st) == v1alpha1.FullWeight
+}
+
+// maySelectCanary reports whether one of the user's Services may select the canary, although routes lead to it.
 func (o *observation) maySelectCanary(b *Backend) bool {
-	fitsCanary := b.Exists && !b.Apart && !b.MissesCanary && !b.Outdated
-	if !fitsCanary || !o.mayTakeOtherCallers() || !o.stage.GoesUp() || o.fallback().isActive() {
+	if !o.routed || !o.endsIncident() || o.fallback().isActive() {
 		return false
 	}
 
-	// A write to the routes requires that the Services select the stable version.
-	return AllowedWeight(o.st) == v1alpha1.FullWeight && o.isApplied() && !o.in.Route.Loose
+	if o.delay > 0 {
+		return false // Such a load balancer would lose requests if a Service moved in one write.
+	}
+
+	return b.Exists && !b.Apart && !b.MissesCanary && !b.Outdated
 }
 
 // takeOtherCallers moves the user's Services to the canary, while a step with the full weight waits for its gates.

@@ -156,6 +156,9 @@ func (env *environment) safe(e *decide.Effect) bool {
 	if st := env.status(); st.Record.StandIn != "" && st.Record.StandIn == st.Canary.Revision {
 		return true
 	}
+	if decide.MayServeAllCallers(&env.rollout.live().Rollout) {
+		return true
+	}
 	pin := env.services.live().user.pin
 	return !pin.selectsAll() && pin != both && pin != hashNamed(env.status().Canary.Revision) && env.slices.live().user.seen == pin
 }

@@ -137,6 +137,9 @@ func (c *Client) CheckPinned(ctx context.Context) error {
 	if status.Record.StandIn == status.Canary.Revision && status.Record.StandIn != "" {
 		return nil // The canary is the fallback revision, so it must serve all callers.
 	}
+	if decide.MayServeAllCallers(c.Rollout) {
+		return nil // It ends an incident.
+	}
 	// Accept any other revision, because the workload may be running one in place of stable.
 	return c.checkPins(ctx, names, func(revision string) bool {
 		return revision != "" && revision != v1alpha1.PinBoth && revision != status.Canary.Revision

@@ -447,12 +447,10 @@ func (env *environment) checkGates(r *reconciler, old *v1alpha1.RolloutStatus) {
 	if was.VerifiedAt != nil {
 		soaked = r.Clock().Sub(was.VerifiedAt.Time)
 	}
-	// checkGoesBack has checked that it is a revert.
-	keepsSoakTime := !is.GoesBack || was.VerifiedAt != nil && old.Record.DesiredWeight == v1alpha1.FullWeight
 	switch {
-	case !keepsSoakTime:
-	case is.GoesBack:
-		if len(left) > 0 && soaked < soakTime {
+	case is.GoesBack: // checkGoesBack has checked that it is a revert.
+		leavesLastStep := len(left) == 1 && is.Stage != v1alpha1.StageProgressing && old.Record.DesiredWeight == v1alpha1.FullWeight
+		if leavesLastStep && soaked < soakTime {
 			env.Violate("G1", "a revert ends before its last soak time")
 		}
 	case len(left) > 1, (len(left) == 1 || len(steps) == 0 && !env.cfg.Analysis) && soaked < soakTime:
