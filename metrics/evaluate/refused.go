@@ -53,8 +53,7 @@ func checkRefusals(e *evaluation) (finding, error) {
 	tolerated := toleratedRefusals(control)
 	// A flood raises the tolerance so far that it would hide a fault, so a smaller difference delays the step.
 	suspicious := min(tolerated, 1-(1-maxShortfall)*(1-upperShare(control)))
-	looksWorse := func(n judge.Counts) bool { return n.Bad >= judge.MinBad && n.Bad > suspicious*n.Total }
-	if !looksWorse(own.all) || own.otherPods.Total >= judge.MinTotal && !looksWorse(own.otherPods) {
+	if !own.areAbove(suspicious) {
 		return finding{}, nil
 	}
 	if isUsual, err := e.mayBeUsualRefusals(own.all, control); isUsual || err != nil {
@@ -89,7 +88,7 @@ func checkRefusals(e *evaluation) (finding, error) {
 			return finding{suspect, outcome{message: text + ": a verdict needs more data", figures: f, wait: wait}}, nil
 		}
 		o := e.unserved(f, text+". Up to "+percent(tolerated)+" is tolerated"+hint, m.fraction(own.all), m.fraction(control))
-		o.needsSecondPod = m.By == nil && successes >= 1 && !looksWorse(own.otherPods) && !e.request.IsAlone()
+		o.needsSecondPod = m.By == nil && successes >= 1 && !isAbove(own.otherPods, suspicious) && !e.request.IsAlone()
 		return found(o), nil
 	}
 	if e.exceeds(own.all, tolerated) {
@@ -147,6 +146,16 @@ func (m measure) successes(version tally.Counted, since time.Time) float64 {
 type refusals struct {
 	// otherPods leaves out the pod with the most refusals, and otherWindows the scrape interval with the most.
 	all, otherPods, otherWindows judge.Counts
+}
+
+// areAbove reports whether the refusals exceed a share, also without the pod that has most of them.
+func (r refusals) areAbove(share float64) bool {
+	return isAbove(r.all, share) && (r.otherPods.Total < judge.MinTotal || isAbove(r.otherPods, share))
+}
+
+// isAbove reports whether more than a few events are bad, and more than a share of all.
+func isAbove(n judge.Counts, share float64) bool {
+	return n.Bad >= judge.MinBad && n.Bad > share*n.Total
 }
 
 // refusalsOfUsers subtracts the probes from the requests of two versions behind a route. Fewer may be counted than

@@ -14,7 +14,9 @@ const (
 	// pastTime is the period before a release from which the variation between stable pods is estimated.
 	pastTime = time.Hour
 	// LatestTime is the period that shows how a version did last. It grows until it has LatestEvents.
-	LatestTime, LatestEvents = 2 * time.Minute, 100
+	LatestTime = 2 * time.Minute
+	// LatestEvents is the number of events that shows how a version did last.
+	LatestEvents = 100
 )
 
 // Past holds the counts of a subset of the stable pods in the hour before a release.

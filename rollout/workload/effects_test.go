@@ -160,10 +160,12 @@ func TestIncrease(t *testing.T) {
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"Revert": {
-			reason:  "A revert with the full weight serves all callers, and must follow the replicas.",
-			rollout: rollout(func(r *v1alpha1.Rollout) { r.Status.Release.GoesBack, r.Status.Record.DesiredWeight = true, v1alpha1.FullWeight }),
-			objs:    []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(pinned(v2)), slice("web", v2)},
-			routes:  &zero, effect: up,
+			reason: "A revert with the full weight serves all callers, and must follow the replicas.",
+			rollout: rollout(func(r *v1alpha1.Rollout) {
+				r.Status.Release.GoesBack, r.Status.Record.DesiredWeight = true, v1alpha1.FullWeight
+			}),
+			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(2), service(pinned(v2)), slice("web", v2)},
+			routes: &zero, effect: up,
 			want: []string{`patch web-` + v2 + ` {"metadata":{"annotations":{"weir.dev/seq":"10"},"resourceVersion":"999"},"spec":{"replicas":3}}`},
 		},
 		"NewTemplate": {

@@ -82,7 +82,7 @@ func (c *checker) open(ctx context.Context, object *v1alpha1.MetricSource) *sour
 			s.signalsErr = errors.New("not checked, because you may not read the MetricSource")
 		}
 	}
-	c.add("source")(c.sourceState(ctx, object, err))
+	c.add("source")(c.sourceState(object, err))
 	c.sourcePort(ctx, object)
 	return s
 }
@@ -100,7 +100,7 @@ func (c *checker) sourcePort(ctx context.Context, object *v1alpha1.MetricSource)
 }
 
 // sourceState returns what the controller says about a source. err is why the user cannot ask it.
-func (c *checker) sourceState(ctx context.Context, object *v1alpha1.MetricSource, err error) (v1alpha1.CheckResult, string) {
+func (c *checker) sourceState(object *v1alpha1.MetricSource, err error) (v1alpha1.CheckResult, string) {
 	name := "MetricSource " + object.Name
 	switch ready := meta.FindStatusCondition(object.Status.Conditions, v1alpha1.ConditionReady); {
 	case ready != nil && ready.Status == metav1.ConditionFalse:
