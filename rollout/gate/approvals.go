@@ -22,7 +22,8 @@ type Subject struct {
 	Revision string
 	// Next is the revision that the next release would have, if any. It can be expedited before it begins.
 	Next string
-	// IsNextWaiting is true if the status shows a version that waits for its turn. That can be promoted in advance.
+	// IsNextWaiting is true if the status shows a version that waits for its turn, or a rollback that one may
+	// follow. Such a version can be promoted in advance.
 	IsNextWaiting bool
 	// Class has the approvals that the class requires. They replace the steps' gates of the same names.
 	Class []v1alpha1.ClassApproval
@@ -56,7 +57,7 @@ func SubjectOf(rollout *v1alpha1.Rollout) Subject {
 	return Subject{
 		Name: rollout.Name, UID: rollout.UID,
 		Release: &rollout.Status.Release, Revision: rollout.Status.Canary.Revision, Next: rollout.Status.Next.Revision,
-		IsNextWaiting: rollout.Status.Next.Revision != "",
+		IsNextWaiting: rollout.Status.Next.Revision != "" || rollout.Status.Release.QueuedRevision != "" || rollout.Status.Release.Stage == v1alpha1.StageRollingBack,
 		Gates:         func(step int) *v1alpha1.Gates { return steps[step].Gates }, Steps: len(steps),
 	}
 }
