@@ -84,6 +84,8 @@ func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
 	switch gates := s.MissingClassApprovals(); {
 	case promotes && s.HasWaitingVersion() && !s.WaitsForSource():
 		return fmt.Sprintf("The command takes effect when the release begins. That waits for %s.", s.WaitingFor(time.Now()))
+	case promotes && isQueued(s, a.Spec):
+		return fmt.Sprintf("The command takes effect when release %d has ended (onNewVersion is Queue). To end it now, run '%s'.", s.Release.Number, s.DecisionCommand("abort"))
 	case a.Spec.Release != s.Release.Number:
 	case promotes && len(gates) > 0:
 		return fmt.Sprintf("The command takes effect after the approval %s, which class %s requires. To approve, run '%s'.",

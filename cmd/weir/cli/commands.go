@@ -57,6 +57,9 @@ func (s *session) promoteCommand() *cobra.Command {
 verdicts. A failing analysis still rolls a Rollout back. The command lists what it skips on
 standard error. On a terminal, it asks first. To pass only one approval, use 'approve'.
 
+Right after a push, the command applies to the pushed version, and waits until its release has
+begun. To promote only the version that you have seen, add --release.
+
 It waits for the approvals that the Rollout's class requires, for a Freeze that holds all
 progress, and for the Rollouts in spec.releaseAfter. It also releases a version that waits for a
 MetricSource that is down.
@@ -79,7 +82,6 @@ func (s *session) retryCommand() *cobra.Command {
 }
 
 func (s *session) abortCommand() *cobra.Command {
-	var revert bool
 	d := &decision{action: v1alpha1.ActionAbort}
 	c := &cobra.Command{
 		Use:   "abort NAME",
@@ -98,7 +100,7 @@ writes the StatefulSets, omit --revert, and then revert the operator's object.`,
   kubectl weir abort web --revert`,
 		Args: exactArgs("NAME"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if !revert {
+			if !d.reverts {
 				return s.decide(cmd.Context(), args[0], d)
 			}
 			if name, ok := cassandraName(args[0]); ok {
@@ -112,7 +114,7 @@ writes the StatefulSets, omit --revert, and then revert the operator's object.`,
 		},
 	}
 	d.bind(c, "reason to record with the decision")
-	c.Flags().BoolVar(&revert, "revert", false, "write the stable version's template back into the workload")
+	c.Flags().BoolVar(&d.reverts, "revert", false, "write the stable version's template back into the workload")
 	return c
 }
 
@@ -164,11 +166,15 @@ func (s *session) decide(ctx context.Context, name string, d *decision) error {
 	if err != nil {
 		return err
 	}
-	approval, err := s.record(ctx, t.api, t.Subject, d)
+	subject, err := s.awaitPush(ctx, t.api, t.Subject, d)
 	if err != nil {
 		return err
 	}
-	return s.awaitAnswer(ctx, t.api, t.Subject, approval)
+	approval, err := s.record(ctx, t.api, subject, d)
+	if err != nil {
+		return err
+	}
+	return s.awaitAnswer(ctx, t.api, subject, approval)
 }
 
 // record creates an Approval for the latest release of subject and prints a confirmation. The Approval
@@ -177,7 +183,10 @@ func (s *session) record(ctx context.Context, c client.Client, subject *explain.
 	if err := cmp.Or(d.check(subject), d.resolveGate(subject)); err != nil {
 		return nil, err
 	}
-	if err := subject.Applicable(d.action, d.gate); err != nil {
+	if err := d.applicable(subject); err != nil {
+		return nil, err
+	}
+	if err := s.warnOfQueued(subject, d); err != nil {
 		return nil, err
 	}
 	if err := s.confirmDecision(subject, d.about(subject)); err != nil {
@@ -190,7 +199,7 @@ func (s *session) record(ctx context.Context, c client.Client, subject *explain.
 	err = s.printf("%s\n", explain.Recorded(approval))
 	skips := subject.Accepts(d.gate)
 	if d.action == v1alpha1.ActionPromote {
-		skips = subject.PromotionSkips()
+		skips = promotionSkips(subject, approval.Spec)
 	}
 	if skips != "" && s.answers == nil {
 		_ = render.Printf(s.errOut, "%s\n", render.Wrapped(skips)) // Scripts read the standard output.

@@ -65,9 +65,9 @@ func (s *session) confirmDecision(subject *explain.Subject, a v1alpha1.ApprovalS
 	var skips string
 	switch a.Action {
 	case v1alpha1.ActionPromote:
-		skips = subject.PromotionSkips()
+		skips = promotionSkips(subject, a)
 		for _, g := range subject.Gates {
-			if g.Type == v1alpha1.GateApproval && subject.Waiting(g.Name) != nil {
+			if g.Type == v1alpha1.GateApproval && !isQueued(subject, a) && subject.Waiting(g.Name) != nil {
 				skips += fmt.Sprintf(" To pass only the gate %s, use 'kubectl weir approve' instead.", g.Name)
 			}
 		}
@@ -79,6 +79,14 @@ func (s *session) confirmDecision(subject *explain.Subject, a v1alpha1.ApprovalS
 	}
 	version := words.Join(", ", subject.Tag(a.Revision), "revision "+a.Revision)
 	return s.confirmSkips(skips, fmt.Sprintf("%s release %d of %s (%s)?", a.Action, a.Release, subject.Title, version))
+}
+
+// promotionSkips describes the gates that a promotion skips.
+func promotionSkips(s *explain.Subject, a v1alpha1.ApprovalSpec) string {
+	if isQueued(s, a) {
+		return "This skips all steps of the version that waits, with their soak times, smoke tests and approvals, except those that a class requires."
+	}
+	return s.PromotionSkips()
 }
 
 // expediteSkips describes the waits from which expedite exempts a release.

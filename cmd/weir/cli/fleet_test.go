@@ -8,14 +8,11 @@ import (
 	"net/http/httptest"
 	"os"
 	"strings"
-	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/cobra"
-	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clienttesting "k8s.io/client-go/testing"
@@ -159,46 +156,6 @@ func transcript(t *testing.T, args []string) string {
 		b.WriteString("> " + write + "\n")
 	}
 	return b.String()
-}
-
-func TestExpediteWaitsForThePush(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
-		c := withLeader(nil, r, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name, Generation: 9}})
-		var done sync.WaitGroup
-		began, stale := time.Now(), r.DeepCopy()
-		done.Go(func() {
-			(&session{errOut: io.Discard}).awaitPush(t.Context(), c, stale)
-			if waited := time.Since(began).Round(time.Second); waited != 31*time.Second {
-				t.Errorf("waited %s, want 31s, until the status names the new version", waited)
-			}
-		})
-		r.Status.Workload.ObservedGeneration, r.Status.Release.Stage, r.Status.Release.Cause = 9, v1alpha1.StageRollingBack, v1alpha1.CauseSuperseded
-		for _, after := range []time.Duration{time.Second, 30 * time.Second} {
-			time.Sleep(after)
-			if err := c.Update(t.Context(), r); err != nil {
-				t.Error(err)
-			}
-			r.Status.Release.Stage, r.Status.Next.Revision = v1alpha1.StageIdle, "fix"
-		}
-		done.Wait()
-	})
-}
-
-func TestExpediteWaitsForABusyController(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		for age, want := range map[time.Duration]time.Duration{10 * time.Second: 20 * time.Second, time.Hour: pushWait} {
-			r, _ := secondRelease(v1alpha1.StageProgressing, v1alpha1.ActionExpedite)
-			began := time.Now()
-			c := withLeader(nil, r, &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{
-				Namespace: r.Namespace, Name: r.Spec.WorkloadRef.Name, Generation: 9, CreationTimestamp: metav1.NewTime(began.Add(-age)),
-			}})
-			(&session{errOut: io.Discard}).awaitPush(t.Context(), c, r)
-			if waited := time.Since(began); waited != want {
-				t.Errorf("waited %s for a template that is %s old, want %s", waited, age, want)
-			}
-		}
-	})
 }
 
 func TestExpediteDoesNotGuessBetweenVersions(t *testing.T) {

@@ -18,6 +18,10 @@ type decision struct {
 	action       v1alpha1.ApprovalAction
 	gate, reason string
 	omitsGate    bool
+	// reverts is true if an abort also restores the stable template.
+	reverts bool
+	// isAfterPush is true if the workload's template was written just before the command.
+	isAfterPush bool
 
 	// The preconditions describe the release that the user saw. Each applies only if its flag is set.
 	flags            *pflag.FlagSet
@@ -42,9 +46,30 @@ func (d *decision) bindPreconditions(c *cobra.Command) {
 	}
 }
 
+// namesVersion reports whether a flag says which version the user means.
+func (d *decision) namesVersion() bool {
+	return d.flags.Changed("release") || d.flags.Changed("revision")
+}
+
+// namesLatest reports whether a flag names the latest release of s, or an earlier one.
+func (d *decision) namesLatest(s *explain.Subject) bool {
+	if d.flags.Changed("release") {
+		return d.release <= s.Release.Number
+	}
+	return d.flags.Changed("revision") && d.revision == s.Revision
+}
+
+// stops reports whether the decision ends a release.
+func (d *decision) stops() bool {
+	return d.action == v1alpha1.ActionAbort || d.action == v1alpha1.ActionReject
+}
+
 // target returns the release and the revision that the decision is about. Expedite means a version
 // that waits behind the release under way, unless a flag names that release.
 func (d *decision) target(s *explain.Subject) (release int64, revision string) {
+	if d.promotesQueued(s) {
+		return s.Release.Number + 1, s.Release.QueuedRevision
+	}
 	release, revision = s.Target(d.action)
 	if d.action == v1alpha1.ActionExpedite && s.Behind() != "" && d.release != release && d.revision != revision {
 		return s.Release.Number + 1, s.Behind()
@@ -77,7 +102,7 @@ func (d *decision) check(s *explain.Subject) error {
 		differs = fmt.Sprintf("--revision %s: release %d of %s is now at revision %s", d.revision, release, s.Title, revision)
 	case d.flags.Changed("asked-at") && d.askedAt != s.Occasion(d.gate):
 		differs = fmt.Sprintf("--asked-at %d: that approval request of gate %s is no longer open", d.askedAt, d.gate)
-	case d.action != v1alpha1.ActionExpedite || d.flags.Changed("release") || d.flags.Changed("revision"):
+	case d.action != v1alpha1.ActionExpedite || d.namesVersion():
 		return nil
 	case s.Behind() != "":
 		expedite := func(revision string) string { return words.Command("expedite", s.Reference()+" --revision "+revision) }

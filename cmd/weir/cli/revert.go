@@ -17,7 +17,11 @@ import (
 )
 
 func (s rolloutOperations) abortAndRevert(ctx context.Context, d *decision) (err error) {
-	c, r, subject := s.api, s.Rollout, s.Subject
+	subject, err := s.awaitPush(ctx, s.api, s.Subject, d)
+	if err != nil {
+		return err
+	}
+	c, r := s.api, subject.Object.(*v1alpha1.Rollout)
 	if err := d.check(subject); err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ func TestRevertNamesEditedConfig(t *testing.T) {
 	r.Status.Record.ConfigSharedSince = new(metav1.Now())
 	var out, warnings strings.Builder
 	s := rolloutOperations{session: &session{out: &out, errOut: &warnings}, api: api, Resolved: inspect.WithClass(t.Context(), api, r)}
-	d := &decision{action: v1alpha1.ActionAbort}
+	d := &decision{action: v1alpha1.ActionAbort, reverts: true}
 	d.bind(&cobra.Command{}, "")
 	if err := s.abortAndRevert(t.Context(), d); err != nil {
 		t.Fatal(err)
