@@ -64,7 +64,8 @@ const commandHelp = `Run the demo app. It listens on $POD_IP:$PORT and is config
   ERROR_RATE    share of requests answered with 500, 0 to 1 (default 0)
   ERRORS_ABOVE  requests a second up to which ERROR_RATE does not apply (default 0)
   MOVED_RATE    share of requests answered with 301, 0 to 1 (default 0)
-  OUTAGE_FILE   a file that makes half of the requests fail while it exists
+  OUTAGE_FILE   a file that makes half of the requests fail while it exists; its
+                content can name another share and a failure's latency, as in "1 2ms"
   LATENCY       time each answer takes: "20ms" (10 % either way), "20ms+/-5ms", or
                 "20ms*/1.5" (lognormal: half take longer than 20ms, and two thirds
                 20ms/1.5 to 20ms*1.5)

@@ -21,7 +21,8 @@ type Config struct {
 	ErrorsAbove int64
 	// MovedRate is the share of requests, 0 to 1, that are redirected unless they fail.
 	MovedRate float64
-	// OutageFile makes half of the requests fail while it exists.
+	// OutageFile makes half of the requests fail while it exists. It can name another share, and how long
+	// a failure takes, as in "1 2ms".
 	OutageFile string
 	// Response times are uniformly distributed in Latency ± Jitter.
 	Latency, Jitter time.Duration

@@ -1,6 +1,7 @@
 package shop
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"time"
@@ -23,12 +24,33 @@ func (m *meter) add(at time.Time) int64 {
 	return max(m.before, m.current)
 }
 
+// An outage is the content of the OutageFile.
+type outage struct {
+	errorRate float64
+	// latency is how long a failed request takes. If it is zero, that is as long as any other.
+	latency time.Duration
+}
+
+// outage returns the current outage, and reports whether there is one.
+func (a *App) outage() (outage, bool) {
+	if a.cfg.OutageFile == "" {
+		return outage{}, false
+	}
+	content, err := os.ReadFile(a.cfg.OutageFile)
+	if err != nil {
+		return outage{}, false
+	}
+
+	o, latency := outage{errorRate: 0.5}, ""
+	_, _ = fmt.Sscan(string(content), &o.errorRate, &latency) // Both are optional.
+	o.latency, _ = time.ParseDuration(latency)
+	return o, true
+}
+
 // errorRate returns the probability that a request arriving at the given time fails.
 func (a *App) errorRate(at time.Time) float64 {
-	if a.cfg.OutageFile != "" {
-		if _, err := os.Stat(a.cfg.OutageFile); err == nil {
-			return 0.5
-		}
+	if o, ok := a.outage(); ok {
+		return o.errorRate
 	}
 	if a.load.add(at) <= a.cfg.ErrorsAbove {
 		return 0

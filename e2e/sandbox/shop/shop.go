@@ -10,6 +10,7 @@
 package shop
 
 import (
+	"cmp"
 	"encoding/json"
 	"math"
 	"net/http"
@@ -105,7 +106,7 @@ func (a *App) health(w http.ResponseWriter, _ *http.Request) {
 }
 
 // answer handles all paths except /healthz and /metrics. An error differs from a success only in its
-// status code.
+// status code, unless an outage sets its latency.
 func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 	start := time.Now()
 	outcome, share := a.draws.next()
@@ -116,7 +117,12 @@ func (a *App) answer(w http.ResponseWriter, r *http.Request) {
 		code = http.StatusMovedPermanently
 		w.Header().Set("Location", "/moved")
 	}
-	if !wait(r, a.delay(share)) {
+	delay := a.delay(share)
+	if code == http.StatusInternalServerError {
+		o, _ := a.outage()
+		delay = cmp.Or(o.latency, delay)
+	}
+	if !wait(r, delay) {
 		return // the client disconnected, so there is no response to count
 	}
 	w.Header().Set(VersionHeader, a.cfg.Version)
