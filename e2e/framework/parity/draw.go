@@ -11,9 +11,16 @@ var actions = []Action{
 	Scale, Autoscale, Rotate, Rotate, Restore, Approve, Approve, Abort, Abort, Abort,
 }
 
-// Draw returns the script of a seed. It has two to five actions, most of them followed by a wait.
+// incidentEvery is the distance between the seeds that give an incident.
+const incidentEvery = 5
+
+// Draw returns the script of a seed. It is an incident, or has two to five actions, most of them followed by a wait.
 func Draw(seed uint64) Script {
 	d := dice{rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The same seed must give the same script.
+	if seed%incidentEvery == 0 {
+		return d.incident()
+	}
+
 	s := Script{Setup: d.setup()}
 	if s.Calls {
 		s.Steps = d.stepsWithCalls()
@@ -51,6 +58,24 @@ func (d dice) setup() Setup {
 	if s.Calls = s.Chain && d.oneIn(3); s.Calls {
 		s.Delay, s.Slow = false, false // The API does not wait for the app's pods or its load balancer.
 	}
+	return s
+}
+
+// incident draws a promoted version that begins to fail, and the way in which the team goes back.
+func (d dice) incident() Script {
+	s := Script{Setup: Setup{Traffic: ByRoute, Init: true}}
+	s.Single, s.Slow, s.Budget, s.Labeled, s.Checksum = d.oneIn(2), d.oneIn(2), d.oneIn(2), d.oneIn(2), d.oneIn(2)
+
+	s.Steps = []Step{{Action: Push, Parts: pick(d, []Part{Image}, []Part{Image, ConfigMap})}, {Action: Promote}, {Action: Settle}}
+	if d.oneIn(4) {
+		s.Steps = append(s.Steps, Step{Action: Scale, N: 3})
+	}
+
+	// The team may be faster than Weir's own report, or slower.
+	s.Steps = append(s.Steps,
+		Step{Action: pick(d, FailFast, FailSlow), N: pick(d, 20, 50, 100, 100)},
+		Step{Action: Wait, N: pick(d, 3, 20, 60, 90)},
+		Step{Action: pick(d, Revert, Undo, Rollback)})
 	return s
 }
 

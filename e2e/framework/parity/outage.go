@@ -11,6 +11,8 @@ const (
 	InFlight = 3
 	// Window is long enough to show an outage of a small share of the requests.
 	Window = 10
+	// Recovery is how much longer Weir's side may serve a version that the team has taken back in an incident.
+	Recovery = 20
 )
 
 // Failures counts the failed requests of one side by the tick in which they were sent.

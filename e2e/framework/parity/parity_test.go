@@ -69,7 +69,8 @@ func TestEverythingIsDrawn(t *testing.T) {
 		}
 	}
 	for _, w := range want {
-		if refused := w == "service replace true"; drawn[w] == refused {
+		refused := w == "service replace true" || strings.HasSuffix(w, "init true") && w != "route init true"
+		if drawn[w] == refused {
 			t.Errorf("%q is drawn: %t", w, drawn[w])
 		}
 	}
@@ -111,6 +112,7 @@ func TestWrites(t *testing.T) {
 		{"route; push image lose=deployment; revert", "", true},
 		{"route; replace service 3", "-service/svc1 3 +service/svc1", true},
 		{"route; delete rollout", "-rollout/app1", false},
+		{"route; push image; undo; sync", "", true},
 		{"route; rotate", "+secret/web", true},
 		{"route; reinstall 1 lose=secret,configmap,service,route", "-route/route1 -service/svc1 -deployment/app1 " +
 			"-configmap/web -secret/web -rollout/app1 1 +deployment/app1 +rollout/app1", false},

@@ -36,6 +36,9 @@ type Setup struct {
 	Labeled, Checksum bool
 	// Queue sets the Rollout's onNewVersion.
 	Queue bool
+	// Init replaces the Rollout and its approval by what 'kubectl weir init' prints. It needs ByRoute, and no option
+	// that belongs to the Rollout or adds the API.
+	Init bool
 }
 
 // Traffic is what the Rollout's spec.traffic names.
@@ -66,6 +69,11 @@ const (
 	Restore   Action = "restore"   // Back up by label, recreate the namespace, and restore.
 	Approve   Action = "approve"   // Settle, and give the approval if one is asked for.
 	Abort     Action = "abort"     // Abort the release, if there is one.
+	Promote   Action = "promote"   // Run 'kubectl weir promote'.
+	FailFast  Action = "fail-fast" // From now on, the image in Git fails N percent of its requests at once. It needs Init.
+	FailSlow  Action = "fail-slow" // The same, but a failure takes much longer than a success.
+	Undo      Action = "undo"      // Go back with 'kubectl weir undo', and with 'kubectl rollout undo' without Weir.
+	Rollback  Action = "rollback"  // Go back with 'kubectl rollout undo'.
 	Settle    Action = "settle"    // Wait until nothing moves without a person.
 	Wait      Action = "wait"      // Wait for N ticks.
 )
@@ -98,7 +106,7 @@ var (
 		Replace: {Deployment, Service, Route},
 		Delete:  {Deployment, Service, Route, Rollout, ConfigMap},
 		Revert:  nil, Sync: nil, Reinstall: nil, Scale: nil, Autoscale: nil, Rotate: nil, Restore: nil,
-		Approve: nil, Abort: nil, Settle: nil, Wait: nil,
+		Approve: nil, Abort: nil, Promote: nil, FailFast: nil, FailSlow: nil, Undo: nil, Rollback: nil, Settle: nil, Wait: nil,
 	}
 )
 
@@ -123,6 +131,7 @@ func (s *Setup) options() []option {
 	return []option{
 		{"delay", &s.Delay}, {"replace", &s.Replace}, {"versioned", &s.Versioned}, {"hook", &s.Hook}, {"chain", &s.Chain}, {"calls", &s.Calls},
 		{"single", &s.Single}, {"slow", &s.Slow}, {"budget", &s.Budget}, {"labeled", &s.Labeled}, {"checksum", &s.Checksum}, {"queue", &s.Queue},
+		{"init", &s.Init},
 	}
 }
 

@@ -152,6 +152,12 @@ func (t *Team) Plan(s Step) (writes []Write) {
 		t.commits++
 		t.previous, t.head = t.head, t.previous
 		return t.sync(s, t.applied)
+	case Undo, Rollback: // The tool writes the Deployment, and Git follows.
+		t.previous, t.head = t.head, t.previous
+		for _, m := range t.Applied(Deployment) {
+			m.Image = t.head[Image]
+			t.applied[m.key()] = m
+		}
 	case Sync:
 		return t.sync(s, t.applied)
 	case Reinstall:

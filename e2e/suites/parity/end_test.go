@@ -65,6 +65,9 @@ func (p *play) settle() {
 	if p.Calls { // Both have soak times.
 		ticks *= 2
 	}
+	if p.Init { // A promotion waits for the default scaleDownDelay.
+		ticks = patience
+	}
 	_ = p.awaitQuiet(ticks, func() error { return p.unfinished(true) })
 }
 
@@ -73,6 +76,9 @@ func (p *play) awaitEnd(approve func() bool) {
 	ticks := patience
 	if p.autoscaling || !p.team.Whole() {
 		ticks += heldAfter
+	}
+	if p.Init {
+		ticks += soakTicks
 	}
 	for range mostApprovals {
 		approved := false

@@ -109,6 +109,13 @@ func (p *play) committed() {
 	p.pushed[p.released(version{image: p.team.Desired(parity.Deployment).Image, config: p.team.Desired(parity.ConfigMap).Content})] = true
 }
 
+// allowCommitted records that the version that is in Git may have all requests.
+func (p *play) allowCommitted() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.images[p.team.Desired(parity.Deployment).Image], p.configs[p.team.Desired(parity.ConfigMap).Content] = true, true
+}
+
 // applied returns the version of a Deployment's manifest with the ConfigMap that was last applied.
 func (p *play) applied(deployment parity.Manifest) version {
 	v := version{image: deployment.Image}

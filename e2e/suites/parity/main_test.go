@@ -1,9 +1,10 @@
 // Package parity plays the same script in two namespaces, one with a Rollout and one without, while both get
-// requests. All versions are good. The namespace without Weir says what is right:
+// requests. All versions are good, except in an incident. The namespace without Weir says what is right:
 //
 //   - Weir's side has no outage that the other lacks (requests_test.go).
 //   - In the end both are the same, or Weir has told a person what it waits for (end_test.go).
 //   - No version passes the approval without it, and an aborted one stays out (gates_test.go).
+//   - In an incident, Weir's side recovers nearly as soon as the other (incident_test.go).
 //
 // differences_test.go has the exceptions. Package framework/parity has the scripts and their generator.
 package parity
@@ -46,10 +47,12 @@ var (
 	cached cache.Cache
 	// inside sends requests within the sandbox's network.
 	inside *http.Client
+	// outages is the folder of the files that make an image fail.
+	outages string
 )
 
 func TestMain(m *testing.M) {
-	flags := []string{"--no-prometheus", "--no-audit", "--nodes=10"}
+	flags := []string{"--scrape-interval=5s", "--no-audit", "--nodes=10"}
 	if framework.PausedMode() {
 		flags = append(flags, "--disable-mutating-policies")
 	}
@@ -61,7 +64,7 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	if err != nil {
 		return err
 	}
-	slots = make(chan struct{}, parallel)
+	slots, outages = make(chan struct{}, parallel), s.Dir
 	// All requests go through the gateway, which reads the Services' endpoints itself.
 	if s.KubeProxy {
 		if _, err := s.Run(ctx, "stop", "kube-proxy"); err != nil {

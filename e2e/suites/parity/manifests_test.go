@@ -54,7 +54,12 @@ spec:
   template:
     metadata:
       labels: {app: web, helm.sh/chart: web-{{.Chart}}}
-      {{if .Checksum}}annotations: {checksum/config: "{{.Content}}"}{{end}}
+      {{if or .Checksum .Init}}
+      annotations:
+        {{if .Checksum}}checksum/config: "{{.Content}}"{{end}}
+        {{if .Init}}prometheus.io/scrape: "true"{{end}}
+        {{if .Init}}prometheus.io/port: "8080"{{end}}
+      {{end}}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -66,6 +71,10 @@ spec:
         - {name: PASSWORD, valueFrom: {secretKeyRef: {name: web, key: PASSWORD}}}
         - {name: VERSION, value: "{{.Image}} $(CONTENT) $(PASSWORD)"}
         - {name: DRAIN, value: 3s}
+        {{if .Init}}
+        - {name: LATENCY, value: 60ms}
+        - {name: OUTAGE_FILE, value: "{{.OutagePrefix}}{{.Image}}"}
+        {{end}}
         {{if .Slow}}
         - {name: START_DELAY, value: 8s}
         startupProbe: {httpGet: {path: /healthz, port: 8080}, periodSeconds: 1, failureThreshold: 300, timeoutSeconds: 30}
@@ -178,9 +187,10 @@ func (s *side) render(setup parity.Setup, m parity.Manifest, replicas int) (*uns
 		parity.Setup
 		parity.Manifest
 		Host             string
+		OutagePrefix     string
 		Replicas         int
 		PropagationDelay time.Duration
-	}{setup, m, s.host(), replicas, s.delay}
+	}{setup, m, s.host(), s.outagePrefix, replicas, s.delay}
 	if err := chart.ExecuteTemplate(&text, string(m.Kind), values); err != nil {
 		return nil, err
 	}

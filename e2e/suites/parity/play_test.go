@@ -37,15 +37,16 @@ const (
 type rule string
 
 const (
-	ruleOutage  rule = "outage"
-	ruleRevoked rule = "revoked secret"
-	ruleRefused rule = "refused write"
-	ruleEnd     rule = "different end"
-	ruleGate    rule = "gate passed"
-	ruleAborted rule = "aborted version is back"
-	rulePushed  rule = "version that nobody pushed"
-	ruleAlarm   rule = "false alarm"
-	ruleSetup   rule = "cannot play"
+	ruleOutage   rule = "outage"
+	ruleRevoked  rule = "revoked secret"
+	ruleRefused  rule = "refused write"
+	ruleEnd      rule = "different end"
+	ruleGate     rule = "gate passed"
+	ruleAborted  rule = "aborted version is back"
+	rulePushed   rule = "version that nobody pushed"
+	ruleAlarm    rule = "false alarm"
+	ruleRecovery rule = "slow recovery"
+	ruleSetup    rule = "cannot play"
 )
 
 type failure struct {
@@ -64,6 +65,8 @@ type play struct {
 	weir, plain *side
 	start       int // the first tick
 	background  sync.WaitGroup
+	// printed is what init has printed.
+	printed string
 
 	// autoscaling, rolloutDeleted, restartAborted and restoredAfterAbort are true once the script has done so.
 	autoscaling, rolloutDeleted, restartAborted, restoredAfterAbort bool
@@ -76,6 +79,7 @@ type play struct {
 	log strings.Builder
 	ledger
 	traffic
+	incident
 }
 
 // A result has a failure and a log, or a summary.
@@ -92,8 +96,8 @@ func run(ctx context.Context, script parity.Script) (r result) {
 	n, began := plays.Add(1), time.Now()
 	p := &play{
 		Setup: script.Setup, team: parity.NewTeam(script.Setup), start: now(), replicas: 2, ledger: newLedger(),
-		weir:  &side{namespace: fmt.Sprint("weir-", n), failures: parity.Failures{}},
-		plain: &side{namespace: fmt.Sprint("plain-", n), failures: parity.Failures{}},
+		weir:  &side{namespace: fmt.Sprint("weir-", n), outagePrefix: outagePrefix(n), failures: parity.Failures{}},
+		plain: &side{namespace: fmt.Sprint("plain-", n), outagePrefix: outagePrefix(n), failures: parity.Failures{}},
 	}
 	if p.Single {
 		p.replicas = 1
@@ -141,7 +145,7 @@ func (p *play) diagnostics(ctx context.Context) string {
 	if replay == "" {
 		return ""
 	}
-	return (&framework.Shop{Environment: env, Namespace: p.weir.namespace}).Diagnostics(ctx)
+	return p.weir.shop().Diagnostics(ctx)
 }
 
 // retry calls try at each tick until it succeeds, and returns its last error if the ticks run out first.
@@ -181,7 +185,9 @@ func (p *play) onBothSides(what string, write func(*side) error) {
 func (p *play) install() {
 	p.createNamespaces()
 	p.do(parity.Step{Action: parity.Sync})
-	p.awaitEnd(p.approveAny)
+	if !p.Init {
+		p.awaitEnd(p.approveAny)
+	}
 	if p.Delay { // Until now, it would only have slowed down the release that adopts the ConfigMap.
 		p.weir.delay = min(delayTicks*tickLength(), longestDelay).Round(time.Second)
 		p.write(parity.Write{Manifest: p.team.Desired(parity.Rollout)})
@@ -191,6 +197,9 @@ func (p *play) install() {
 			p.fail(ruleSetup, "%s does not serve: %v", s.namespace, err)
 		}
 		p.background.Go(func() { p.sendRequests(s) })
+	}
+	if p.Init {
+		p.manageAsPrinted()
 	}
 }
 
@@ -202,6 +211,10 @@ func (p *play) do(step parity.Step) {
 	p.logf("%s", step)
 	writes := p.team.Plan(step)
 	p.committed()
+	if p.Init { // It has no approval.
+		p.allowCommitted()
+	}
+	p.noteRevert()
 	for _, w := range writes {
 		sleep(p.ctx, w.After)
 		p.write(w)
@@ -230,6 +243,13 @@ func (p *play) do(step parity.Step) {
 		}
 	case parity.Abort:
 		p.abort()
+	case parity.Promote:
+		p.allowCommitted()
+		p.runPlugin("promote")
+	case parity.FailFast, parity.FailSlow:
+		p.breakImage(step)
+	case parity.Undo, parity.Rollback:
+		p.undo(step.Action)
 	case parity.Settle:
 		p.settle()
 	case parity.Wait:
@@ -251,6 +271,9 @@ func (p *play) write(w parity.Write) {
 			p.beforeWrite(w)
 		} else if w.Kind == parity.Rollout {
 			return nil
+		}
+		if p.Init && w.Kind == parity.Rollout && !w.Delete {
+			return p.applyPrinted()
 		}
 		err := s.write(p.ctx, p.Setup, w, p.replicas)
 		for _, kind := range p.writtenWith(w.Kind, s) {
@@ -331,6 +354,7 @@ func (p *play) watch() {
 		}
 		p.checkAborted(pods)
 		p.checkOutage()
+		p.checkRecovery()
 		p.checkAlarm(pods)
 	}
 }

@@ -41,6 +41,9 @@ func (p *play) sendRequests(s *side) {
 			return
 		}
 		p.mu.Lock()
+		if p.countBroken(s, tick, v, err) {
+			err = nil
+		}
 		if err == nil && v.secret < p.oldestSecret {
 			err = fmt.Errorf("a pod has %s, which is revoked", v)
 		}
@@ -105,7 +108,11 @@ func (p *play) summary() string {
 	for _, tick := range p.unmatched() {
 		failed += p.weir.failures[tick]
 	}
-	return fmt.Sprintf("%d of %d requests failed only with Weir", failed, p.requests)
+	text := fmt.Sprintf("%d of %d requests failed only with Weir", failed, p.requests)
+	if p.revertedAt != 0 {
+		text += "; " + p.incidentSummary()
+	}
+	return text
 }
 
 // revoke waits until the last restart has reached all pods, and revokes the older secrets. Meanwhile the team

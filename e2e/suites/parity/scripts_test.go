@@ -5,6 +5,7 @@ var stories = map[string]string{
 	"AbortAndRelabel": "service; push image; settle; abort; settle; push chart",
 	"RotateAndScale":  "alb replace; push image; settle; scale 3; rotate",
 	"PredecessorLast": "route chain; push image order=deployment gap=4; approve",
+	"Incident":        "route init; push image; promote; settle; fail-fast 100; wait 3; rollback; wait 25; promote",
 }
 
 // kept has a short script for each fault that Weir once had.
@@ -29,5 +30,7 @@ var kept = map[string]string{
 	"RestartInBudget":         "route budget; push image; settle; rotate",
 	"RefusedDeployment":       "route versioned checksum; push image,configmap lose=deployment; wait 20",
 	"BothGoBack":              "route chain calls; push image; approve; settle; revert",
+	"RevertOfFastErrors":      "route init single; push image; promote; settle; fail-fast 100; wait 60; undo",
+	"RevertInGit":             "route init labeled; push image; promote; settle; fail-slow 50; wait 20; revert",
 	"RenamedInPromotion":      "route delay replace; push image; approve; wait 1; push image,service order=deployment,route gap=3",
 }

@@ -26,8 +26,11 @@ type side struct {
 	delay time.Duration
 	// versions has the version of each pod that was asked for it, by UID.
 	versions sync.Map
-	// failures is guarded by the play's mutex.
+	// outagePrefix is the same for both sides, so that their templates are equal.
+	outagePrefix string
+	// failures and exposure are guarded by the play's mutex.
 	failures parity.Failures
+	exposure
 }
 
 // A version is what a pod answers with.
@@ -73,6 +76,7 @@ func (key warnings) HandleWarningHeaderWithContext(ctx context.Context, _ int, _
 // request sends one request through the gateway.
 func (s *side) request(ctx context.Context) (version, error) { return get(ctx, gatewayURL, s.host()) }
 
+// get sends a request. If a pod answers with an error, it returns both that and the pod's version.
 func get(ctx context.Context, url, host string) (v version, err error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -84,10 +88,10 @@ func get(ctx context.Context, url, host string) (v version, err error) {
 		return v, err
 	}
 	defer func() { _ = response.Body.Close() }()
+	_, err = fmt.Sscan(response.Header.Get("X-Version"), &v.image, &v.config, &v.secret)
 	if body, _ := io.ReadAll(response.Body); response.StatusCode != http.StatusOK {
 		return v, fmt.Errorf("%s: %.100q", response.Status, body)
 	}
-	_, err = fmt.Sscan(response.Header.Get("X-Version"), &v.image, &v.config, &v.secret)
 	return v, err
 }
 
@@ -107,10 +111,11 @@ func (s *side) pods(ctx context.Context) (pods []pod) {
 		}
 		v, known := s.versions.Load(p.UID)
 		if !known {
-			var err error
-			if v, err = get(ctx, "http://"+net.JoinHostPort(p.Status.PodIP, "8080"), ""); err != nil {
+			answer, _ := get(ctx, "http://"+net.JoinHostPort(p.Status.PodIP, "8080"), "") // A broken image names itself too.
+			if answer.image == 0 {
 				continue
 			}
+			v = answer
 			s.versions.Store(p.UID, v)
 		}
 		pods = append(pods, pod{p, v.(version)})
