@@ -133,7 +133,7 @@ fuzz: ## Run each fuzz target for FUZZTIME, or those that match FUZZ
 ## Suites
 
 # The EXTRAS need more than Go. Each has a target test-NAME, and WITH adds them to test and e2e.
-EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria thanos proxy policies gitops-real migration
+EXTRAS := mesh ingress traefik page plugin versions node upgrade cassandra kafka apps aws victoria thanos proxy policies gitops-real migration incident
 WITH   ?=
 $(foreach w,$(filter-out $(EXTRAS),$(WITH)),$(error WITH names "$(w)": use any of $(EXTRAS)))
 
@@ -168,6 +168,7 @@ suite-policies.needs     := $(BIN)/envoy-gateway
 suite-gitops-real.needs  := argocd flux previous
 suite-migration.needs    := mesh-istio $(BIN)/argo-rollouts $(BIN)/flagger
 suite-apps.needs         := apps
+suite-incident.needs     := $(HELM)
 
 # paused-NAME repeats some tests of a suite on a cluster without MutatingAdmissionPolicy.
 paused-basics:  TESTS = Promote RollbackByMetric Native
@@ -212,6 +213,7 @@ test-thanos: ## Judge releases through a real Thanos querier, while one of its t
 test-policies: ## Check that copies keep their policies, with Envoy Gateway's own translator
 test-gitops-real: ## Release from Git with Argo CD and Flux (needs redis-server)
 test-migration: ## Move services from the real Argo Rollouts and Flagger (needs Python 3 with pip, and curl 7.84)
+test-incident: ## Revert and fix failing versions with the plugin, kubectl and Helm, as init sets them up (needs micromamba)
 test-aws: ## Check ALB Ingresses with the AWS Load Balancer Controller's own code
 $(EXTRAS:%=test-%): test-%:
 	@$(MAKE) programs SUITES="$(call suites_of,$*)"
@@ -255,7 +257,7 @@ folder_of = e2e/suites/$(patsubst other-rings,cassandra,$(patsubst paused-%,%,$(
 # Real Cassandra rings would also starve a busy suite, so they run afterward.
 LANES     ?= 2
 busy.lane := $(filter suite-release suite-analysis suite-conformance suite-workload paused-release mesh-suite-istio suite-page \
-	suite-kafka suite-apps suite-node suite-upgrade suite-propagation suite-order suite-migration %-gitops-real $(if $(STORY),,suite-parity paused-parity),$(SUITES))
+	suite-kafka suite-apps suite-node suite-upgrade suite-propagation suite-order suite-migration suite-incident %-gitops-real $(if $(STORY),,suite-parity paused-parity),$(SUITES))
 rings     := $(filter suite-cassandra other-rings,$(SUITES))
 light     := $(filter-out $(busy.lane) $(rings),$(SUITES))
 
@@ -295,7 +297,7 @@ module-%: suite-% ;
 suite-ingress suite-migration mesh-suite-neighbors: PARALLEL = 6
 suite-versions: PARALLEL = 2
 suite-statefulset paused-statefulset suite-fleet paused-fleet suite-gitops-real paused-gitops-real: PARALLEL = 8
-suite-propagation paused-propagation: PARALLEL = 32
+suite-propagation paused-propagation suite-incident: PARALLEL = 32
 suite-configmaps suite-order suite-sight: PARALLEL = 12
 suite-workload: FLAGS += -seed $(SEED)
 suite-sight: FLAGS = -timeout 1h
