@@ -82,7 +82,6 @@ func (d *decider) finishAdopting(s *podGroup) {
 	d.addHistory(result, d.howPromoted(message))
 	st.History[0].Bypassed = result == v1alpha1.ResultPromoted && st.Record.Bypassed
 	if result != v1alpha1.ResultPromoted {
-		d.forgetStableFailure() // The workload has moved on by itself.
 		d.event(EventNormal, "Superseded", "Finish", fmt.Sprintf("Release %d of %s: %s", st.Release.Number, d.name(canary), message))
 	} else {
 		how := d.byKind(cmp.Or(message, "the workload has adopted its pods"), "all pods are updated")
@@ -101,6 +100,7 @@ func (d *decider) finishAdopting(s *podGroup) {
 	switch {
 	case s == nil:
 		st.Stable = v1alpha1.RevisionStatus{}
+		d.forgetStableFailure()
 	case result != v1alpha1.ResultPromoted && s.Hash != st.Stable.Revision:
 		defer d.acceptAsStable(s) // A third version gets its own history entry, once this release is over.
 	default:

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -101,13 +102,15 @@ func (s shortcut) shorten(t gate.Terms, isKept bool) gate.Terms {
 	return short
 }
 
-// timeToFail returns how long the analysis of a step with all traffic watches a version that gets no Pass.
+// timeToFail returns how long a revert has to stay in a step for its analysis to find clear failures.
 func timeToFail(t gate.Terms) time.Duration {
+	const someScrapes = 3 * time.Minute
+
 	if t.Require == "" {
 		return 0
 	}
 
-	return min(gate.ImpliedHold, t.Timeout)
+	return min(someScrapes, t.Timeout)
 }
 
 // terms returns what the current step waits for now.
@@ -187,10 +190,24 @@ func (d *decider) maySkipStep() bool {
 	}
 }
 
-// endsIncident reports whether a release on a shortcut may have all traffic. Its rollback would give that back to the
-// version that fails, so a newer version does not supersede it.
+// EndsIncident reports whether a shortcut has given the release all traffic, which routes or Services would return to
+// the stable version in a rollback. No newer version supersedes such a release, and all callers may reach it.
+func EndsIncident(rollout *v1alpha1.Rollout) bool {
+	st := &rollout.Status
+
+	return planOf(&rollout.Spec, cmp.Or(st.Traffic.Provider, rollout.Spec.Provider())).in(st).endsIncident(st, rollout.Spec.Analysis)
+}
+
 func (o *observation) endsIncident() bool {
-	return o.shielded && !o.rolls && hasFullShortcut(o.st, o.in.Rollout.Spec.Analysis)
+	return o.plan.endsIncident(o.st, o.in.Rollout.Spec.Analysis)
+}
+
+func (p plan) endsIncident(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis) bool {
+	if !p.shielded || p.rolls || !st.Release.Stage.GoesUp() {
+		return false
+	}
+
+	return shortcutOf(&st.Release, analysis) != shortcutNone && AllowedWeight(st) == v1alpha1.FullWeight
 }
 
 // followPredecessor records that the release goes back, if it follows the revert of a predecessor.

@@ -1,22 +1,8 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
-
 // Callers that bypass the routes normally stay with the stable version until the promotion. In an incident, they
 // would fail throughout the last soak time. So once a release on a shortcut has the full weight, the user's Services
 // select its pods too.
-
-// MayServeAllCallers reports whether a status allows that.
-func MayServeAllCallers(rollout *v1alpha1.Rollout) bool {
-	return hasFullShortcut(&rollout.Status, rollout.Spec.Analysis)
-}
-
-// hasFullShortcut reports whether a release has reached the full weight by a shortcut.
-func hasFullShortcut(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analysis) bool {
-	hasShortcut := shortcutOf(&st.Release, analysis) != shortcutNone
-
-	return hasShortcut && st.Release.Stage.GoesUp() && AllowedWeight(st) == v1alpha1.FullWeight
-}
 
 // maySelectCanary reports whether one of the user's Services may select the canary, although routes lead to it.
 func (o *observation) maySelectCanary(b *Backend) bool {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/image"
 	"github.com/weir-dev/weir/rollout/words"
 )
@@ -32,10 +33,24 @@ func (s *Subject) isGoingBack() bool {
 // Behind returns the revision that waits behind the release under way only because it may not begin,
 // or "". It needs the effective spec.
 func (s *Subject) Behind() string {
-	if r, ok := s.Object.(*v1alpha1.Rollout); !ok || r.Spec.OnNewVersion != v1alpha1.NewVersionQueue {
-		return s.Release.QueuedRevision
+	if s.QueuesPushes() {
+		return ""
 	}
-	return ""
+	return s.Release.QueuedRevision
+}
+
+// QueuesPushes reports whether any newer version waits for the release under way. It needs the effective spec.
+func (s *Subject) QueuesPushes() bool {
+	r, ok := s.Object.(*v1alpha1.Rollout)
+
+	return ok && r.Spec.OnNewVersion == v1alpha1.NewVersionQueue || s.EndsIncident()
+}
+
+// EndsIncident reports whether the release is a revert or a fix that a rollback would take all traffic from.
+func (s *Subject) EndsIncident() bool {
+	r, ok := s.Object.(*v1alpha1.Rollout)
+
+	return ok && decide.EndsIncident(r)
 }
 
 // mayQueueHeldVersion reports whether the queued revision may be a restart of the held version, which nobody can expedite.

@@ -156,7 +156,7 @@ func (env *environment) safe(e *decide.Effect) bool {
 	if st := env.status(); st.Record.StandIn != "" && st.Record.StandIn == st.Canary.Revision {
 		return true
 	}
-	if decide.MayServeAllCallers(&env.rollout.live().Rollout) {
+	if decide.EndsIncident(&env.rollout.live().Rollout) {
 		return true
 	}
 	pin := env.services.live().user.pin

@@ -72,7 +72,7 @@ func (env *environment) noteHistory(p *process, old, now *v1alpha1.RolloutStatus
 		}
 		for _, h := range env.replacedHistories(from, to) {
 			h.replacedAt, h.byRevert = env.Now, byRevert
-			h.wasReverted = old.Release.IsRevert() && old.Release.Number == now.Release.Number
+			h.wasReverted = old.Release.IsRevert() && stageOf(old).UnderWay() && old.Release.Number == now.Release.Number
 		}
 	}
 	if h := now.History; stageOf(old) == v1alpha1.StageAdopting && len(h) > 1 && h[1].Number == old.Release.Number && h[1].Result == v1alpha1.ResultPromoted {

@@ -57,6 +57,11 @@ func TestFailedSeedsOfSight(t *testing.T) {
 	replaySeeds(t, map[string]configs{"Sight": sightConfig}, 2701053506, 2701054070, 2701062367, 2701064614, 2701071025)
 }
 
+// TestFailedSeedsOfIncidents is TestFailedSeeds for the schedules with a stable version that fails.
+func TestFailedSeedsOfIncidents(t *testing.T) {
+	replaySeeds(t, map[string]configs{"Incident": incidentConfig}, 2701054702, 2701064269, 2701071006)
+}
+
 // replaySeeds runs each seed with each kind of schedules.
 func replaySeeds(t *testing.T, kinds map[string]configs, seeds ...uint64) {
 	t.Helper()

@@ -82,8 +82,10 @@ func (s *session) awaitAnswer(ctx context.Context, c client.Reader, subject *exp
 func deferral(s *explain.Subject, a *v1alpha1.Approval) string {
 	promotes := a.Spec.Action == v1alpha1.ActionPromote
 	switch gates := s.MissingClassApprovals(); {
-	case promotes && s.HasWaitingVersion() && !s.WaitsForSource():
+	case promotes && a.Spec.Release > s.Release.Number && s.HasWaitingVersion() && !s.WaitsForSource():
 		return fmt.Sprintf("The command takes effect when the release begins. That waits for %s.", s.WaitingFor(time.Now()))
+	case promotes && isQueued(s, a.Spec) && s.EndsIncident(): // An abort would bring the failing version back.
+		return fmt.Sprintf("The command takes effect when release %d has ended. To end it now, run '%s'.", s.Release.Number, s.DecisionCommand("promote"))
 	case promotes && isQueued(s, a.Spec):
 		return fmt.Sprintf("The command takes effect when release %d has ended (onNewVersion is Queue). To end it now, run '%s'.", s.Release.Number, s.DecisionCommand("abort"))
 	case a.Spec.Release != s.Release.Number:

@@ -213,7 +213,12 @@ func TestCommandWhileAVersionWaitsBehind(t *testing.T) {
 		st.Workload.ObservedGeneration, st.Release.QueuedRevision = 9, revisionOfVersion("v3")
 	}}}
 
+	behindRevert := []moment{queued[0], {1, func(st *v1alpha1.RolloutStatus) {
+		st.Release.GoesBack, st.Record.DesiredWeight, st.Traffic.Provider = true, v1alpha1.FullWeight, v1alpha1.ProviderGatewayAPI
+	}}}
+
 	playAll(t, map[string]pushStory{
+		"Revert":     {action: promote, moments: behindRevert, want: "after 1s: release 3 of v3"},
 		"Queue":      {action: promote, spec: queue, moments: queued, want: "after 1s: release 3 of v3"},
 		"Paused":     {action: promote, spec: v1alpha1.RolloutSpec{Paused: true}, moments: queued, want: "after 1s: release 3 of v3"},
 		"Frozen":     {action: promote, moments: queued, want: "after 1s: revision v3 may not begin yet"},

@@ -143,7 +143,7 @@ func (s rolloutOperations) markRestart(ctx context.Context, w *unstructured.Unst
 
 // restartWaitsFor returns what keeps an older controller from acting on a new restart mark, or "".
 func (s rolloutOperations) restartWaitsFor(ctx context.Context) string {
-	switch r, subject := s.Rollout, s.Subject; {
+	switch subject := s.Subject; {
 	case subject.IsLetGo:
 	case subject.IsPaused:
 		return words.Command("resume", subject.Reference())
@@ -153,7 +153,7 @@ func (s rolloutOperations) restartWaitsFor(ctx context.Context) string {
 		return subject.WaitingFor(time.Now())
 	case subject.Release.Stage != v1alpha1.StageAborted && s.isFrozen(ctx):
 		return "a Freeze to end or a window to open"
-	case subject.Release.Stage.GoesUp() && (r.Spec.OnNewVersion == v1alpha1.NewVersionQueue || subject.Behind() != ""):
+	case subject.Release.Stage.GoesUp() && (subject.QueuesPushes() || subject.Behind() != ""):
 		return fmt.Sprintf("the end of release %d", subject.Release.Number)
 	}
 	return ""

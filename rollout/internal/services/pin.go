@@ -137,8 +137,8 @@ func (c *Client) CheckPinned(ctx context.Context) error {
 	if status.Record.StandIn == status.Canary.Revision && status.Record.StandIn != "" {
 		return nil // The canary is the fallback revision, so it must serve all callers.
 	}
-	if decide.MayServeAllCallers(c.Rollout) {
-		return nil // It ends an incident.
+	if decide.EndsIncident(c.Rollout) {
+		return nil // All callers may reach the canary.
 	}
 	// Accept any other revision, because the workload may be running one in place of stable.
 	return c.checkPins(ctx, names, func(revision string) bool {
