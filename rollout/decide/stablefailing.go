@@ -83,7 +83,7 @@ func isFailing(v *gate.Verdict) bool { return v != nil && v.IsFailing }
 // resumeWatch has the watch follow a failure of the stable version, once no release runs any more.
 func (d *draft) resumeWatch() {
 	failure := d.stableFailure()
-	if failure == "" || d.stage.UnderWay() || d.st.Release.Watch.StartTime != nil && d.st.Release.StableFailing == "" {
+	if failure == "" || d.stage.UnderWay() || d.st.Release.Watch.StartTime != nil {
 		return
 	}
 
@@ -174,7 +174,6 @@ func (d *draft) reportStableFailure() {
 // hasFreeWay reports whether a shortcut would bring the release to all traffic without a person.
 func (o *observation) hasFreeWay() bool {
 	needsPerson := len(o.st.Release.PendingApprovals) > 0 || o.isSuspended() || o.isBanned()
-
 	soaksBesideStable := !o.leavesStableIdle() && !o.rolls
 
 	return !needsPerson && !soaksBesideStable && o.freeze() == nil && !o.in.Rollout.Spec.Analysis.Reports()

@@ -140,7 +140,7 @@ func (v *View) addRecovery(r *v1alpha1.Rollout) {
 		}
 	case v.Health == Down && v.Release.Stage == v1alpha1.StageAborted:
 		v.add(Action{Purpose: "To restart the stable pods", Command: v.command("restart")})
-	case end == nil, end.Replaced == "", end.IsRevert(), end.Core == end.ReplacedCore: // There is no better version.
+	case end == nil, end.Replaced == "", end.IsRevert(), end.ReplacedFailing, end.Core == end.ReplacedCore: // There is no better version.
 	case v.Release.Watch.StartTime == nil && !decide.IsPromotionWatched(r, v.now) && !end.EndTime.Before(v.Release.PodFailures.LastTime): // Nothing points to the promotion.
 	case tool.SyncsFromGit():
 		v.addNote("If " + v.Stable + " is the cause, revert the change in Git.")

@@ -124,6 +124,8 @@ func afterUndo(r *v1alpha1.Rollout, promotion *v1alpha1.HistoryEntry, now time.T
 		return followUp(r, "It was rolled back before, so Weir holds it. To start its release", "retry")
 	case r.Spec.Paused:
 		return followUp(r, "The Rollout is paused. To start its release", "resume")
+	case !isExempt && promotion.ReplacedFailing && !promotion.IsRevert():
+		return followUp(r, "It goes through the steps, because it was failing when it was replaced. To skip them with their soak times and approvals", "promote")
 	case !isExempt && !decide.IsRevert(r, promotion.ReplacedCore):
 		return followUp(r, "It goes through the steps, because a revert took it away. To skip them with their soak times and approvals", "promote")
 	case !isExempt && slices.ContainsFunc(r.Spec.Steps, hasNamedGate):

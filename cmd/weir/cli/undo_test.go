@@ -23,17 +23,18 @@ func TestAfterUndo(t *testing.T) {
 	bypass := v1alpha1.HistoryEntry{Number: 2, Result: v1alpha1.ResultPromoted, Core: "a", Bypassed: true}
 	failure := v1alpha1.HistoryEntry{Number: 1, Result: v1alpha1.ResultRolledBack, Core: "a", Cause: v1alpha1.CauseFailed}
 	for name, tc := range map[string]struct {
-		earlier        []v1alpha1.HistoryEntry
-		later          time.Duration
-		paused, revert bool
-		approval       bool
-		want           string
+		earlier           []v1alpha1.HistoryEntry
+		later             time.Duration
+		paused, revert    bool
+		approval, failing bool
+		want              string
 	}{
 		"stable lately":                       {want: "all traffic"},
 		"stable long ago":                     {later: 2 * time.Hour, want: "all traffic"},
 		"stable long ago, with an approval":   {later: 2 * time.Hour, approval: true, want: "waits for their approvals"},
 		"stable lately, with an approval":     {approval: true, want: "all traffic"},
 		"taken away by a revert":              {revert: true, want: "a revert took it away"},
+		"replaced while it failed":            {later: 2 * time.Hour, failing: true, want: "it was failing"},
 		"paused":                              {paused: true, want: "resume web"},
 		"failed, and then stable by a bypass": {earlier: []v1alpha1.HistoryEntry{bypass, failure}, want: "retry web"},
 	} {
@@ -42,7 +43,7 @@ func TestAfterUndo(t *testing.T) {
 		if tc.approval {
 			r.Spec.Steps = []v1alpha1.Step{{Gates: &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "sre"}}}}}
 		}
-		promotion.GoesBack = tc.revert
+		promotion.GoesBack, promotion.ReplacedFailing = tc.revert, tc.failing
 		r.Status.History = append([]v1alpha1.HistoryEntry{promotion}, tc.earlier...)
 		if got := afterUndo(r, &promotion, now.Add(tc.later)).String(); !strings.Contains(got, tc.want) {
 			t.Errorf("%s: got %q, want %q in it", name, got, tc.want)
