@@ -23,6 +23,8 @@ type incident struct {
 	provenIn int64
 	// hasFailed marks the versions that have ever failed while they were stable.
 	hasFailed [maxTemplates + 1]bool
+	// pushed lists the versions in the order in which Weir has first seen them.
+	pushed []template
 }
 
 func incidentConfig(rng *rand.Rand) Config {
@@ -104,7 +106,11 @@ func (env *environment) hasAllTraffic(st *v1alpha1.RolloutStatus) bool {
 }
 
 // checkGoesBack checks OnlyRevertsSkipSteps and PreviousVersionIsRevert for a status update.
-func (env *environment) checkGoesBack(old, now *v1alpha1.RolloutStatus) {
+func (env *environment) checkGoesBack(p *process, old, now *v1alpha1.RolloutStatus) {
+	if seen := env.version(p.kept.target.template); !slices.Contains(env.incident.pushed, seen) {
+		env.incident.pushed = append(env.incident.pushed, seen)
+	}
+
 	begins := now.Release.Number != old.Release.Number && stageOf(now) == v1alpha1.StageProgressing
 	turnsBack := now.Release.GoesBack && !old.Release.GoesBack
 	if !begins && !turnsBack || now.Release.Revert || env.member.MayFollowRevert(now) {
@@ -122,7 +128,10 @@ func (env *environment) checkGoesBack(old, now *v1alpha1.RolloutStatus) {
 	hasEnded := slices.ContainsFunc(now.History, func(h v1alpha1.HistoryEntry) bool {
 		return h.Result != v1alpha1.ResultPromoted && env.versionOf(h.Revision) == env.version(canary)
 	})
-	isFirstReturn := env.ledger.histories[env.coreOf(now.Stable.Revision)].replacedAt.IsZero()
+	// Otherwise the stable version was itself a way back, even if it had been skipped.
+	order := env.incident.pushed
+	isOlder := slices.Index(order, env.version(canary)) < slices.Index(order, env.versionOf(now.Stable.Revision))
+	isFirstReturn := isOlder && !env.member.HasOlderImages(now) && env.ledger.histories[env.coreOf(now.Stable.Revision)].replacedAt.IsZero()
 	isGood := !hasEnded && !env.incident.hasFailed[env.version(canary)]
 	if mayGoBack && env.isWayBack(canary, now) && isFirstReturn && isGood && !now.Release.GoesBack {
 		env.violate("PreviousVersionIsRevert", "release %d of %s takes all steps", now.Release.Number, canary)

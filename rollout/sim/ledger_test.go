@@ -282,7 +282,7 @@ func (env *environment) recorded(p *process, old, now *v1alpha1.RolloutStatus) {
 	env.noteConfigRead(p, old, now)
 	env.noteVerdict(old, now)
 	env.noteHistory(p, old, now)
-	env.checkGoesBack(old, now)
+	env.checkGoesBack(p, old, now)
 	env.checkStaysDegraded(old, now)
 	for _, g := range now.Release.Gates {
 		if g.Type == v1alpha1.GateAnalysis && g.State == v1alpha1.GatePassed && p.hasData(now) {

@@ -123,7 +123,7 @@ func (env *environment) checkStopped(p *process, in *decide.Input, d *decide.Dec
 	if v := env.version(t.template); v == env.versionOf(st.Stable.Revision) && v != env.versionOf(st.Canary.Revision) {
 		env.violate("RevertedVersionGainsNoTraffic", "release %d goes on, although template %s reverts it", st.Release.Number, t.template)
 	}
-	if p.policy.noGrowth && !st.Release.Revert && !env.isWayBack(hashNamed(st.Canary.Revision).template, old) {
+	if p.policy.noGrowth && !env.passesFreezes(old, st) {
 		env.violate("U4", "release %d goes on in a Freeze", st.Release.Number)
 	}
 	if old.Record.SlotReleased && p.policy.isFull(st.Release.IsRevert()) {

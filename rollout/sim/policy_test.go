@@ -22,7 +22,7 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 	if !stageOf(now).UnderWay() || now.Record.Bypassed {
 		return
 	}
-	free := now.Release.Revert || env.isWayBack(hashNamed(now.Canary.Revision).template, old) || env.wasRequested(v1alpha1.ActionExpedite, now)
+	free := env.passesFreezes(old, now) || env.wasRequested(v1alpha1.ActionExpedite, now)
 	if now.Release.Number != old.Release.Number {
 		env.checkTurn(p, old, now)
 		standIn := old.Record.StandIn
@@ -42,6 +42,13 @@ func (env *environment) checkPolicy(p *process, old, now *v1alpha1.RolloutStatus
 	}
 }
 
+// passesFreezes reports whether the release in now goes back in a way that no Freeze stops.
+func (env *environment) passesFreezes(old, now *v1alpha1.RolloutStatus) bool {
+	follows := now.Release.GoesBack && env.member.MayFollowRevert(now)
+
+	return follows || now.Release.Revert || env.isWayBack(hashNamed(now.Canary.Revision).template, old)
+}
+
 // checkTurn checks F1 for a release that begins.
 func (env *environment) checkTurn(p *process, old, now *v1alpha1.RolloutStatus) {
 	full, stable := p.policy.isFull(now.Release.IsRevert()), p.kept.sets.find(hashNamed(now.Stable.Revision))
@@ -52,7 +59,7 @@ func (env *environment) checkTurn(p *process, old, now *v1alpha1.RolloutStatus) 
 	case p.policy.missing:
 		env.violate("F1", "release %d begins without its class", now.Release.Number)
 	case env.wasRequested(v1alpha1.ActionExpedite, now):
-	case p.policy.noStart && !now.Release.Revert && !env.isWayBack(hashNamed(now.Canary.Revision).template, old):
+	case p.policy.noStart && !env.passesFreezes(old, now):
 		env.violate("F1", "release %d begins in a Freeze", now.Release.Number)
 	case now.Record.Early && now.Record.SlotReleased: // It has no pods, and U5 checks its slot later.
 	case full && serves && !inherits:

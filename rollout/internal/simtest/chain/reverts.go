@@ -114,6 +114,12 @@ func (m *Member) hasReturned() bool {
 	return m.lastReturn(func(from, _ Version) bool { return m.wasStable(from) }) >= 0
 }
 
+// HasOlderImages reports whether the stable version has images that were pushed before those of the canary in st. To
+// leave it is then to go forward. The receiver may be nil.
+func (m *Member) HasOlderImages(st *v1alpha1.RolloutStatus) bool {
+	return m != nil && m.predates(m.workload.VersionOf(st.Stable.Revision), m.workload.VersionOf(st.Canary.Revision))
+}
+
 // predates reports whether another version has images that were pushed before the first push of v that Weir has seen.
 func (m *Member) predates(other, v Version) bool {
 	for i, p := range m.pushes {

@@ -80,7 +80,11 @@ func (env *environment) checkWayBack() {
 
 // isFreezable reports whether Freezes apply to a release of a version.
 func (env *environment) isFreezable(release int64, revision string) bool {
-	return !env.isRequested(v1alpha1.ActionExpedite, release) && templateOf(revision).core() != env.previous
+	st := env.live().Status
+	st.Canary.Revision = revision
+	goesBack := templateOf(revision).core() == env.previous || env.member.MayFollowRevert(&st)
+
+	return !goesBack && !env.isRequested(v1alpha1.ActionExpedite, release)
 }
 
 // noteReplaced notes that another version has become stable.
