@@ -167,9 +167,10 @@ func (a app) expectWhy(texts ...string) {
 	}
 }
 
-// recordPods watches for pods of a version. The result ends the watch, and checks that none was created before a time.
+// recordPods watches for new pods of a version. The result ends the watch, and checks that none was created before a time.
 func (a app) recordPods(version string) (noneBefore func(time.Time)) {
 	a.T.Helper()
+	began := time.Now().Truncate(time.Second) // Pods of an earlier release may still be terminating.
 	w, err := framework.Watch[*corev1.Pod](a.T.Context(), a.Admin, &corev1.PodList{}, client.InNamespace(a.Namespace), client.MatchingLabels{"app": a.name})
 	a.Must(err)
 	return func(earliest time.Time) {
@@ -180,7 +181,9 @@ func (a app) recordPods(version string) (noneBefore func(time.Time)) {
 			a.T.Errorf("the watch has seen no pod of %s, not even a stable one", a.name)
 		}
 		for _, pod := range pods {
-			if created := pod.CreationTimestamp.Time; pod.Spec.Containers[0].Image == image+version && created.Before(earliest) {
+			created := pod.CreationTimestamp.Time
+			isEarly := !created.Before(began) && created.Before(earliest)
+			if pod.Spec.Containers[0].Image == image+version && isEarly {
 				framework.Unsafe(a.T, "pod %s of version %s was created at %s, before %s", a.Process(pod.Name), version, created, earliest)
 				return
 			}

@@ -2,6 +2,7 @@ package order
 
 import (
 	"slices"
+	"strconv"
 	"testing"
 	"time"
 
@@ -141,7 +142,7 @@ func TestFrequentCommits(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		commit(next)
 		at := time.Now().Truncate(time.Second)
-		web.Weir(0, framework.Admin, command, web.name, "--yes")
+		web.Weir(0, framework.Admin, command, web.name, "--yes", "--release", strconv.FormatInt(release, 10)) // Without it, promote means the new commit.
 		return at
 	}
 	abortedPods, promotedPods := worker.recordPods("v3"), worker.recordPods("v4")
