@@ -118,7 +118,7 @@ func (v version) isRevert(st *v1alpha1.RolloutStatus) bool {
 	}
 
 	successor := &history[i]
-	if successor.IsRevert() || successor.ReplacedFailing || v.hasFailedSince(successor, history) {
+	if successor.IsRevert() || successor.ReplacedFailing || v.hasEndedSince(successor, history, isProvenFailure) {
 		return false
 	}
 
@@ -145,10 +145,15 @@ func (v version) isNewerThan(other version, history []v1alpha1.HistoryEntry) boo
 	return own != nil && others != nil && own.Number > others.Number
 }
 
-// hasFailedSince reports whether a release of v has failed after the release h.
-func (v version) hasFailedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.HistoryEntry) bool {
+// isProvenFailure is like isFailure, but false for an abort. Whoever retries an aborted revert is still in an incident.
+func isProvenFailure(cause v1alpha1.Cause) bool {
+	return isFailure(cause) && cause != v1alpha1.CauseUserAbort
+}
+
+// hasEndedSince reports whether a release of v has been rolled back after the release h, for a cause that matches.
+func (v version) hasEndedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.HistoryEntry, matches func(v1alpha1.Cause) bool) bool {
 	return slices.ContainsFunc(history, func(later v1alpha1.HistoryEntry) bool {
-		return later.Number > h.Number && v.is(versionOf(&later)) && isFailure(later.Cause)
+		return later.Number > h.Number && v.is(versionOf(&later)) && matches(later.Cause)
 	})
 }
 
@@ -156,8 +161,10 @@ func (v version) hasFailedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.His
 func (o *observation) isTemplateRevert() bool {
 	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st)
 	isRevert := isEarlier || o.templateFollowsRevert()
+	past := o.pastFailure()
+	hasFailed := past != nil && past.Cause != v1alpha1.CauseUserAbort
 
-	return isRevert && o.pastFailure() == nil || o.isExempt()
+	return isRevert && !hasFailed || o.isExempt()
 }
 
 // IsExempt reports whether spec.expedite.revertsWithin exempts the version with the given core hash from all gates.
@@ -171,7 +178,7 @@ func (v version) isExempt(rollout *v1alpha1.Rollout, now time.Time) bool {
 	if h == nil || h.IsRevert() || h.EndTime == nil || max(now.Sub(h.EndTime.Time), 0) >= rollout.Spec.RevertsWithin() || v.core == rollout.Status.Record.StableCore {
 		return false
 	}
-	return !v.hasFailedSince(h, history)
+	return !v.hasEndedSince(h, history, isFailure)
 }
 
 func (o *observation) isExempt() bool {

@@ -45,8 +45,10 @@ func abortEffect(r *v1alpha1.Rollout) string {
 		return "The updated pods restart with the stable template. Their data is not restored."
 	case InPlace(r), isRollingUpdate(r):
 		return "That has to start stable pods, so it takes some time."
-	case r.Status.Release.StableFailing != "":
+	case r.Status.Release.StableFailing != "", r.Status.Release.Watch.Degraded != "":
 		return "The failing stable version then serves all users."
+	case r.Status.Release.IsRevert():
+		return "The version that was reverted then serves all users."
 	}
 	return ""
 }

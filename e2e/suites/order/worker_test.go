@@ -121,7 +121,7 @@ func TestLaterCommits(t *testing.T) {
 	commit("e", "v3", "v3")
 	web.await("the step", framework.ReleaseAtStep(2, 0))
 	commit("f", "v4", "v3")
-	web.Weir(0, framework.Admin, "promote", web.name)
+	web.Weir(0, framework.Admin, "promote", web.name, "--release", "2")
 	worker.awaitPromotion(2)
 	web.await("the next release", framework.ReleaseAtStep(3, 0))
 }
