@@ -161,7 +161,10 @@ func TestDefaultClass(t *testing.T) {
 	f.createClass(v1alpha1.RolloutClassSpec{})
 	f.Await("the class of the namespace", hasClass(f.Namespace))
 	f.editSpec(func(s *v1alpha1.RolloutSpec) { s.RolloutClassName = "standard" })
-	f.Await("the class of the spec", hasClass("standard"))
+
+	// The default analysis of this class knows no series of the sandbox's gateway.
+	f.Await("the class of the spec", framework.InState(v1alpha1.ReasonInvalidSpec))
+	f.Await("the name of that class", framework.Mentions(`RolloutClass "standard"`))
 }
 
 func hasClass(name string) framework.Condition {

@@ -71,9 +71,7 @@ func TestUndoInFreeze(t *testing.T) {
 	waiting := f.Await("the Freeze", inState(v1alpha1.ReasonFrozen, 1)).Status.Next.Revision
 
 	f.expectText(f.weir("why", framework.Name), "kubectl weir undo", "You may not run expedite:")
-	f.expectText(f.weir("undo", framework.Name), waiting, "kubectl weir promote")
-	f.Await("the first step of v1", framework.ReleaseAtStep(2, 0))
-	f.weir("promote", framework.Name)
+	f.expectText(f.weir("undo", framework.Name), waiting, "It gets all traffic as soon as its pods are ready.")
 	f.Await("the return", framework.Promoted(2))
 	f.expectServing("v1")
 	f.expectText(f.weir("undo", framework.Name), "counts as a new version")

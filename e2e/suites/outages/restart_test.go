@@ -107,13 +107,15 @@ func TestRestartOfOnlyPods(t *testing.T) {
 // TestAbortedUndo checks that the previous version stays within reach.
 func TestAbortedUndo(t *testing.T) {
 	t.Parallel()
-	f := openIdle(t, "aborted-undo", framework.ShopOptions{Replicas: 1}, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
+	// A revert takes no steps, so only a slow start leaves time to abort it.
+	slow := func(p *corev1.PodTemplateSpec) { p.Spec.Containers[0].ReadinessProbe.InitialDelaySeconds = 15 }
+	f := openIdle(t, "aborted-undo", framework.ShopOptions{Replicas: 1, Template: slow}, v1alpha1.RolloutSpec{Steps: framework.HeldSteps(25)})
 	f.Push("v2", nil)
 	f.Await("v2 at its step", framework.AtStep(0))
 	f.Weir(0, framework.Admin, "promote", framework.Name)
 	f.Await("the promotion", framework.Promoted(1))
 	f.Weir(0, framework.Admin, "undo", framework.Name)
-	previous := f.Await("v1 at its step", framework.ReleaseAtStep(2, 0)).Status.Canary.Revision
+	previous := f.Await("the release of v1", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 2 }).Status.Canary.Revision
 	f.Weir(0, framework.Admin, "abort", framework.Name, "--revert")
 	f.Await("the stable state", framework.InState(v1alpha1.ReasonStable))
 	t.Log(f.Weir(0, framework.Admin, "undo", framework.Name))

@@ -108,7 +108,7 @@ func TestImpatientUser(t *testing.T) {
 	f.AtRest()
 
 	f.MustKubectl(framework.GitOps, "", "rollout", "undo", "deployment/shop")
-	f.Await("the undo as a release of its own", framework.ReleaseAtStep(2, 0))
+	f.Await("the undo as a release of its own", framework.Promoted(2))
 	f.NoneFailed()
 }
 
