@@ -143,7 +143,7 @@ func (a *app) push(version string) {
 func (a *app) helm(args ...string) {
 	a.T.Helper()
 	args = append(args, "--namespace", a.Namespace, "--kubeconfig", a.Kubeconfig(framework.Admin))
-	out, err := exec.CommandContext(a.T.Context(), os.Getenv("HELM"), args...).CombinedOutput() //nolint:gosec // The developer supplies the path.
+	out, err := exec.CommandContext(a.T.Context(), os.Getenv("HELM"), args...).CombinedOutput()
 	if err != nil {
 		a.T.Fatalf("cannot run helm %s, which 'make test-incident' installs: %v: %s", args[0], err, out)
 	}
