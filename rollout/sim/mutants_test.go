@@ -360,7 +360,12 @@ func (env *environment) mutateEvidence(in *decide.Input) {
 		rollout.Status.History = slices.Clone(st.History)
 		for i := range rollout.Status.History {
 			h := &rollout.Status.History[i]
-			h.Revert, h.Outage = h.Revert && m != RevertOfRevert, h.Outage && m != ExcusedAgain
+			if m == RevertOfRevert {
+				h.Revert = false
+				h.GoesBack = false
+			} else {
+				h.Outage = false
+			}
 		}
 		in.Rollout = &rollout
 	case m == WrittenIsServed && in.Route != nil:
