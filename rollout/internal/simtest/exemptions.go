@@ -3,6 +3,7 @@ package simtest
 import (
 	"maps"
 	"math"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,9 +16,17 @@ const prefix = "exemption: "
 // to waive a check that would otherwise fail. The zero value is ready to use.
 type Exemptions struct{ used []string }
 
+// refused is a part of the names of the exemptions that do not apply, or empty. A schedule that needs one then fails,
+// and its trace shows what the exemption excuses.
+var refused = os.Getenv("WEIR_SIM_WITHOUT")
+
 // Use records that the named exemption applies. It returns true, so that it can end a
-// condition.
+// condition, unless WEIR_SIM_WITHOUT refuses the exemption.
 func (e *Exemptions) Use(name string) bool {
+	if refused != "" && strings.Contains(name, refused) {
+		return false
+	}
+
 	if !e.Used(name) {
 		e.used = append(e.used, name)
 	}
