@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -67,15 +66,6 @@ func (m *memory) addFailure(effect decide.Effect, err error, now time.Time) {
 	default:
 		m.Memory = m.WithFailure(effect, err, now)
 	}
-}
-
-// actUnrecorded takes the weight from a canary whose rollback cannot be recorded. A decrease is safe without a
-// record, and the next decision finds the same reason for it.
-func (r *Reconciler) actUnrecorded(ctx context.Context, o *observation, d *decide.Decision) error {
-	if d.Status.Release.Stage != v1alpha1.StageRollingBack {
-		return nil
-	}
-	return r.act(ctx, o, slices.DeleteFunc(slices.Clone(d.Effects), func(e decide.Effect) bool { return e.Kind != decide.EffectSetWeight || e.Raise }))
 }
 
 func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.Effect) error {
@@ -164,7 +154,7 @@ func (r *Reconciler) setFinalizer(ctx context.Context, o *observation, set func(
 	if err != nil || changed == o.stored {
 		return err
 	}
-	o.setStored(changed)
+	o.setStored(o.memory.unrecorded.applyTo(changed))
 	o.recorded = began
 	return nil
 }

@@ -35,6 +35,8 @@ type memory struct {
 	class *v1alpha1.RolloutClass
 	// observedSince is the time of the first observation with spec.releaseAfter.
 	observedSince time.Time
+	// unrecorded is a rollback whose status the API server has not accepted yet, or nil.
+	unrecorded *unrecorded
 	// config is the last sync of the versioned ConfigMaps.
 	config configMemory
 }

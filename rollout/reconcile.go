@@ -172,6 +172,7 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 		return decide.Decision{}, err
 	}
 	r.seen.LoadOrStore(name, true)
+	rollout = r.memories.of(rollout).resumeUnrecorded(rollout)
 	_, needsLive := r.needLive.LoadAndDelete(name)
 	lacksFacts := hasTrouble || needsLive
 	var cachedErr error
@@ -198,10 +199,9 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 // apply records a decision, acts on it and reports it.
 func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decision) (decide.Decision, error) {
 	before := o.rollout.Status
-	if err := r.record(ctx, o, d); round.IsRace(err) {
-		return d, err
-	} else if err != nil {
-		return d, errors.Join(err, r.actUnrecorded(ctx, o, &d))
+	recordErr := r.record(ctx, o, d)
+	if recordErr != nil && (round.IsRace(recordErr) || !o.keepUnrecorded(&d)) {
+		return d, recordErr
 	}
 	r.updateFleet(o)
 	o.memory.Memory = o.memory.After(&o.input, &d)
@@ -218,8 +218,8 @@ func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decisio
 	if o.hasAnalysis { // Otherwise what is running goes on.
 		r.follow(o)
 	}
-	if round.IsRace(err) || o.input.Unread.Workload {
-		return d, err
+	if round.IsRace(err) || o.input.Unread.Workload || recordErr != nil {
+		return d, errors.Join(err, recordErr)
 	}
 	syncAt := r.syncConfig(ctx, o, &d)
 	d.PollAt = tally.Earlier(d.PollAt, syncAt)

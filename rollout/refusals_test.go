@@ -58,8 +58,8 @@ func (r *refusing) crash() {
 
 // ownRequests returns the requests without which the canary cannot lose its traffic.
 func (s setup) ownRequests(ending string) []string {
-	// Each write but a decrease of the weight is recorded first, and confirms that the record is still the latest.
-	own := []string{"update status of Rollout", "get Rollout"}
+	// Each write but a decrease of the weight confirms that the decision is still the latest.
+	own := []string{"get Rollout"}
 	switch {
 	case s.isRouted():
 		return []string{"get HTTPRoute", "patch HTTPRoute"}

@@ -32,14 +32,16 @@ type Recorder interface {
 // record writes the decision to the status, unless the Rollout has changed since it was read. It then
 // stores the updated Rollout in o.
 func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decision) error {
-	if d.Status == nil {
+	if d.Status == nil && o.memory.unrecorded == nil {
 		return nil
 	}
 	if err := round.CheckAge(o.input.Now, r.Now()); err != nil {
 		return err
 	}
 	recorded := o.stored.DeepCopy()
-	recorded.Status = *d.Status
+	if d.Status != nil {
+		recorded.Status = *d.Status
+	}
 	began := r.Now()
 	err := r.owners.Record(ctx, r.Writer, recorded)
 	r.Telemetry.Effect(countRecord, err)
@@ -56,6 +58,7 @@ func (r *Reconciler) record(ctx context.Context, o *observation, d decide.Decisi
 		"desiredWeight", recorded.Status.Record.DesiredWeight)
 	o.setStored(recorded)
 	o.recorded = began
+	o.memory.unrecorded = nil
 	return nil
 }
 

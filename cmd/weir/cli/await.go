@@ -143,12 +143,16 @@ func (s *session) explainDelay(subject *explain.Subject, a *v1alpha1.Approval, f
 	outage := last.Outage(time.Now())
 	// A renewal proves that the controller is running, whatever the local clock says.
 	renewed := last.RenewedSince(first)
+	stops := a.Spec.Action == v1alpha1.ActionAbort || a.Spec.Action == v1alpha1.ActionReject
 	switch {
 	case !renewed && outage != "":
 		return true, fmt.Errorf("%s is recorded, but has not been carried out. %s", verb, outage)
-	case renewed, last.IsKnown() && waited >= answerLimit:
+	case stops && last.IsKnown() && waited >= answerLimit: // A script must not go on as if the version were out.
+		return true, fmt.Errorf("%s is recorded, but the running controller has not carried it out within %s. To see why, run %s. %s",
+			verb, words.Span(answerLimit), words.Command("why", subject.Reference()), inspect.BreakGlass)
+	case !stops && (renewed || last.IsKnown() && waited >= answerLimit):
 		return true, s.printf("The controller is running, but has not acted on it yet. To follow it, run %s.\n", words.Command("why", subject.Reference()))
-	case !last.IsKnown() && a.Spec.Action != v1alpha1.ActionAbort && a.Spec.Action != v1alpha1.ActionReject:
+	case !last.IsKnown() && !stops:
 		// Other decisions may wait for pods, nodes or metrics, so a delay does not imply an outage.
 		return true, s.printf("The controller has not acted on it yet. It may be down: Lease %s/%s cannot be read. %s\n", inspect.DefaultNamespace, inspect.LeaseName, inspect.BreakGlass)
 	case waited >= answerLimit:

@@ -90,9 +90,10 @@ func TestAwaitAnswer(t *testing.T) {
 		want           string
 	}{
 		"Accepted":          {action: abort, answer: v1alpha1.ReasonCounted, want: "accepted"},
-		"Busy":              {action: abort, leader: runningLeader, want: "is running"},
-		"ClocksDiffer":      {action: abort, leader: skewed, want: "is running"},
-		"NewLeader":         {action: abort, leader: replaced, want: "is running"},
+		"Busy":              {action: promote, leader: runningLeader, want: "is running"},
+		"AbortNotFollowed":  {action: abort, leader: runningLeader, failed: true, want: "the running controller has not carried it out"},
+		"ClocksDiffer":      {action: promote, leader: skewed, want: "is running"},
+		"NewLeader":         {action: promote, leader: replaced, want: "is running"},
 		"Stopped":           {action: abort, leader: stoppedLeader, failed: true, want: "docs/operate/break-glass.md"},
 		"Killed":            {action: promote, leader: killedLeader, failed: true, want: "The controller is down"},
 		"Paused":            {action: promote, leader: stoppedLeader, paused: true, want: "kubectl weir resume web"},
