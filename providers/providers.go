@@ -178,6 +178,8 @@ type Observation struct {
 	// ForeignWriter is the field manager that last wrote rules lacking the requested split, if any. If
 	// the route has no split annotation, it is the last writer of the rules.
 	ForeignWriter string
+	// ForeignWriteTime is when the API server says it did, or zero. Of several routes, it is the earliest time.
+	ForeignWriteTime time.Time
 	// Services lists the user's Services behind the routes, which are candidates for Pair.Stable. The
 	// caller decides whether they select the workload.
 	Services []string
@@ -248,4 +250,11 @@ type UnsupportedError struct {
 // Error names the object, the field and the remedy.
 func (e *UnsupportedError) Error() string {
 	return fmt.Sprintf("%s: %s: %s: %s", e.Object, e.Field, e.Problem, e.Remedy)
+}
+
+// AddForeignWrite notes that a field manager has undone the split of a route. The earliest write is kept.
+func (o *Observation) AddForeignWrite(manager string, at time.Time) {
+	if manager != "" && (o.ForeignWriter == "" || at.Before(o.ForeignWriteTime)) {
+		o.ForeignWriter, o.ForeignWriteTime = manager, at
+	}
 }

@@ -275,7 +275,7 @@ func route(seen providers.Observation, routes int, rules *v1alpha1.Extras) *deci
 	out := &decide.Route{
 		Split: seen.Split, Unsplit: seen.Unsplit, Weight: seen.Weight, LowestWeight: seen.LowestWeight,
 		Accepted: seen.Accepted, Processed: seen.Processed, Message: seen.Message, Stamp: seen.Stamp, HighestStamp: seen.HighestStamp,
-		ForeignWriter: seen.ForeignWriter, Routes: seen.Routes, Unannounced: seen.Unannounced,
+		ForeignWriter: seen.ForeignWriter, ForeignWriteTime: seen.ForeignWriteTime, Routes: seen.Routes, Unannounced: seen.Unannounced,
 		Rejected: seen.Rejected, Unconfirmed: seen.Unconfirmed,
 		Whole: seen.Whole, Stray: seen.Stray, Loose: seen.Loose, Sticky: seen.Sticky,
 	}

@@ -102,6 +102,9 @@ type Record struct {
 	// third time blocks the release.
 	// +optional
 	ServiceDeletions int32 `json:"serviceDeletions,omitempty"`
+	// rewrites counts how often a tool has removed the split from the routes while the step made no progress.
+	// +optional
+	Rewrites Rewrites `json:"rewrites,omitzero"`
 	// capacity is the capacity.type that the release began with. Defaults to Surge.
 	// +optional
 	Capacity CapacityType `json:"capacity,omitempty"`
@@ -139,6 +142,16 @@ type Record struct {
 	// propagation times the waits for a load balancer. It is unset without a propagation delay.
 	// +optional
 	Propagation *Propagation `json:"propagation,omitempty"`
+}
+
+// Rewrites describes a series of writes that have removed the split from the routes.
+type Rewrites struct {
+	// count is their number. Writes within five seconds count once, and the thirteenth blocks the release.
+	// +optional
+	Count int32 `json:"count,omitempty"`
+	// lastTime is when the last one was counted.
+	// +optional
+	LastTime *metav1.MicroTime `json:"lastTime,omitempty"`
 }
 
 // TemplateRecord identifies a pod template, so that Weir can tell what the next one changes.

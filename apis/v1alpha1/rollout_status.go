@@ -261,8 +261,8 @@ type ReleaseStatus struct {
 	// stableDownSince is when the stable version lost its last available pod.
 	// +optional
 	StableDownSince *metav1.MicroTime `json:"stableDownSince,omitempty"`
-	// exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time
-	// counts toward the step's soak time when the workload scales up again.
+	// exposedSeconds is how long the step had traffic before the workload was scaled to zero, or a tool
+	// rewrote the routes. This time counts toward the step's soak time when the traffic is back.
 	// +optional
 	ExposedSeconds int64 `json:"exposedSeconds,omitempty"`
 	// deadline is when the step's pods and traffic must be in place. It is unset while the

@@ -8,7 +8,9 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -64,7 +66,7 @@ func (r *route) addTo(o *providers.Observation, known services) {
 		o.Stray = o.Stray || r.canApplyPending(a, known) || r.dropsLogin(a, known) // Lower settles both, even in a pause.
 		o.Weight, o.LowestWeight = max(o.Weight, a.weight), min(o.LowestWeight, a.weight)
 		if !a.isSplit || a.weight != r.marks.Weight {
-			o.ForeignWriter = cmp.Or(o.ForeignWriter, r.managerOf(a))
+			o.AddForeignWrite(r.managerOf(a))
 		}
 		if a.base.sticky {
 			o.Sticky = true
@@ -89,12 +91,12 @@ func (r *route) services() (names []string) {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" || all.stableOf(name) != "" })
 }
 
-// managerOf returns a field manager of an action other than Weir, or "".
-func (r *route) managerOf(a action) string {
+// managerOf returns a field manager of an action other than Weir, or "", and the time of its last write.
+func (r *route) managerOf(a action) (string, time.Time) {
 	for _, m := range r.ManagedFields {
 		if !ownership.ByWeir(m) && m.FieldsV1 != nil && bytes.Contains(m.FieldsV1.GetRawBytes(), encode("f:"+actionPrefix+a.name)) {
-			return m.Manager
+			return m.Manager, cmp.Or(m.Time, &metav1.Time{}).Time
 		}
 	}
-	return ""
+	return "", time.Time{}
 }

@@ -22,7 +22,7 @@ func testUntouched(t *testing.T, f *fixture) {
 	o := f.observe(t, target)
 	want := providers.Observation{
 		Services: servicesOf(f.Dialect.Rules(route)), Routes: []string{f.kind + "/" + route.GetName()},
-		Accepted: o.Accepted, Message: o.Message, Unconfirmed: o.Unconfirmed, ForeignWriter: o.ForeignWriter, // not checked here
+		Accepted: o.Accepted, Message: o.Message, Unconfirmed: o.Unconfirmed, ForeignWriter: o.ForeignWriter, ForeignWriteTime: o.ForeignWriteTime, // not checked here
 		Requests: o.Requests, Uncounted: o.Uncounted, LoadBalancer: o.LoadBalancer, Stamp: f.unsplitToken(0),
 		Processed: true, // its parents do not exist or report nothing
 	}

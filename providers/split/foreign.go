@@ -11,9 +11,9 @@ import (
 	"github.com/weir-dev/weir/providers/ownership"
 )
 
-// foreignWriter returns the field manager that last wrote rules lacking the annotated split. Without an
+// foreignWriter returns the field manager that last wrote rules lacking the annotated split, and when. Without an
 // annotation, that is the last writer of any rule. It returns "" if managedFields is missing, as in some caches.
-func (r *route) foreignWriter() string {
+func (r *route) foreignWriter() (string, time.Time) {
 	lists := listsOf(r.undone())
 	var name string
 	var last time.Time
@@ -28,7 +28,10 @@ func (r *route) foreignWriter() string {
 			}
 		}
 	}
-	return name
+	if !last.After(r.object.GetCreationTimestamp().Time) {
+		return name, time.Time{} // The split ended earlier, with the route that this one replaces.
+	}
+	return name, last
 }
 
 // undone returns the rules that lack the annotated split. It returns all rules if the annotation is

@@ -2,6 +2,7 @@ package split
 
 import (
 	"testing"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -33,8 +34,31 @@ func TestForeignWriter(t *testing.T) {
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
-			if got := newRoute(plain("HTTPRoute"), tc.object, target.Routes[0], target).foreignWriter(); got != tc.want {
+			if got, _ := newRoute(plain("HTTPRoute"), tc.object, target.Routes[0], target).foreignWriter(); got != tc.want {
 				t.Errorf("\n%s\ngot %q, want %q", tc.reason, got, tc.want)
+			}
+		})
+	}
+}
+
+func TestForeignWriteTime(t *testing.T) {
+	target := ledger()
+	target.Routes = target.Routes[:1]
+	written := metav1.NewTime(time.Unix(1000, 0))
+
+	for name, tc := range map[string]struct{ created, want time.Time }{
+		"Applied":   {created: written.Add(-time.Hour), want: written.Time},
+		"Recreated": {created: written.Time},
+	} {
+		t.Run(name, func(t *testing.T) {
+			object := simpleRoute("HTTPRoute", "ledger-http", "ledger")
+			object.SetCreationTimestamp(metav1.NewTime(tc.created))
+			object.SetManagedFields([]metav1.ManagedFieldsEntry{
+				{Manager: "kubectl", Time: &written, FieldsType: "FieldsV1", FieldsV1: metav1.NewFieldsV1(`{"f:spec":{"f:rules":{}}}`)},
+			})
+
+			if _, got := newRoute(plain("HTTPRoute"), object, target.Routes[0], target).foreignWriter(); !got.Equal(tc.want) {
+				t.Errorf("the split was undone at %s, want %s", got, tc.want)
 			}
 		})
 	}

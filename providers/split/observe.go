@@ -63,9 +63,7 @@ func (s *summary) add(r *route, status Status) {
 	// on the next write.
 	s.Split = s.Split || r.split() || r.hint() >= 0
 	s.Unsplit = s.Unsplit || !r.split()
-	if s.ForeignWriter == "" {
-		s.ForeignWriter = r.foreignWriter()
-	}
+	s.AddForeignWrite(r.foreignWriter())
 	s.counted(r, status.Carriers)
 	s.Routes = append(s.Routes, r.String())
 	s.Services = append(s.Services, r.services()...)

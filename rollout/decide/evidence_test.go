@@ -99,8 +99,8 @@ func TestMissingAffinity(t *testing.T) {
 	if len(d.Effects) != 1 || d.Effects[0].Kind != EffectSetWeight || !d.Effects[0].Raise || d.Effects[0].Weight != release(func(*Input) {}).Rollout.Status.Record.DesiredWeight {
 		t.Errorf("effects are %+v, want the same weight with Raise", d.Effects)
 	}
-	if st := d.Status; st != nil && (st.Release.Stage != v1alpha1.StageProgressing || st.Record.Lowerings != 0 || !st.Release.VerifiedAt.Equal(&verified) || st.Release.StepIndex != 0) {
-		t.Errorf("the release is at %s after %d rewrites, step %d since %s", st.Release.Stage, st.Record.Lowerings, st.Release.StepIndex, st.Release.VerifiedAt)
+	if st := d.Status; st != nil && (st.Release.Stage != v1alpha1.StageProgressing || st.Record.Rewrites.Count != 0 || !st.Release.VerifiedAt.Equal(&verified) || st.Release.StepIndex != 0) {
+		t.Errorf("the release is at %s after %d rewrites, step %d since %s", st.Release.Stage, st.Record.Rewrites.Count, st.Release.StepIndex, st.Release.VerifiedAt)
 	}
 	before := Decide(release(func(in *Input) { in.Route.Loose, in.Rollout.Status.Release.VerifiedAt = true, nil }))
 	if st := before.Status; st != nil && st.Release.VerifiedAt != nil {
@@ -234,7 +234,7 @@ func TestRewrites(t *testing.T) {
 		}, 0},
 		"NotRaisedYet":      {func(in *Input) { in.Route.LowestWeight, in.RaisedExposureSeq = 0, 0 }, 0},
 		"RaisedForLastStep": {func(in *Input) { in.Route.LowestWeight = 0; in.RaisedExposureSeq-- }, 0},
-		"OnCaches":          {func(in *Input) { in.Route.LowestWeight, in.Fresh, in.Rollout.Status.Record.Lowerings = 0, false, 2 }, 0},
+		"OnCaches":          {func(in *Input) { in.Route.LowestWeight, in.Fresh = 0, false }, 0},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -247,7 +247,7 @@ func TestRewrites(t *testing.T) {
 			}))
 			var got int32
 			if d.Status != nil {
-				got = d.Status.Record.Lowerings
+				got = d.Status.Record.Rewrites.Count
 			}
 			if got != c.want {
 				t.Errorf("%d rewrites are recorded, want %d", got, c.want)

@@ -130,6 +130,7 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.inheritConfig(&before)
 	asleep := d.hasTooFewReplicas()
 	st.Record.Lowered, st.Record.Asleep, st.Record.Lowerings, st.Record.ServiceDeletions = asleep, asleep, 0, 0
+	st.Record.Rewrites = v1alpha1.Rewrites{}
 	st.Record.Unmet, st.Record.Bypassed, st.Record.RollingUpdate = false, false, false
 	st.Record.SlotReleased = t.Replicas == 0 || st.Record.Early // It has needed no slot to begin.
 	if st.Record.Replicas = 0; d.inPlace {

@@ -122,7 +122,7 @@ func (d *decider) followBypass() {
 		"The hold was removed, so the release is over: the workload is rolling out the new template without Weir")
 }
 
-// reapply applies an exposure that has changed or was lost. The step's clock restarts afterward.
+// reapply applies an exposure that has changed or was lost. The step's clock runs again afterward.
 func (d *decider) reapply() {
 	if !d.recordLostExposure() {
 		return
@@ -133,20 +133,18 @@ func (d *decider) reapply() {
 	}
 }
 
-// recordLostExposure resets the step's clock, and counts a rewrite. It returns false if it needs live reads.
+// recordLostExposure stops the step's clock. It returns false if it needs live reads.
 func (d *decider) recordLostExposure() bool {
-	rewritten := d.isRewritten()
-	if rewritten && !d.ensureLive() { // The cached route may predate the increase.
-		return false
-	}
-	if d.st.Release.VerifiedAt != nil {
+	if d.isRewritten() {
+		if !d.ensureLive() { // The cached route may predate the increase.
+			return false
+		}
+		d.recordRewrite()
+	} else if d.st.Release.VerifiedAt != nil {
 		d.resetClock()
 		if d.isRejected() {
 			d.st.Record.ExposureSeq = d.st.Record.Seq // Keeps isIncreaseRejected from blaming Weir's write.
 		}
-	}
-	if rewritten {
-		d.countRewrite()
 	}
 	return true
 }
@@ -316,6 +314,7 @@ func (d *decider) advance() {
 		st.Record.ExposureSeq, st.Record.DesiredExtras = st.Record.Seq, rules
 	}
 	st.Record.DesiredWeight = weight
+	st.Record.Rewrites = v1alpha1.Rewrites{}
 	d.recordSteps()
 	st.Release.StepIndex, st.Release.StepName = index, now.name
 	st.Release.VerifiedAt, st.Release.ExposedSeconds, st.Release.Gates, st.Release.Deadline = nil, 0, d.recordedClassGates(), d.deadline

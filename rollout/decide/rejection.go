@@ -31,6 +31,7 @@ func (d *decider) undoRejected() {
 	case x.RejectedGeneration != d.in.Rollout.Generation && (!r.Split || r.Accepted):
 		st := d.edit()
 		st.Exposure.Rejection, st.Exposure.RejectedGeneration, st.Record.ServiceDeletions = "", 0, 0
+		st.Record.Rewrites = v1alpha1.Rewrites{}
 	}
 }
 
@@ -88,7 +89,7 @@ func (d *decider) awaitRejection() bool {
 	if d.in.Route != nil && d.in.Route.Unannounced {
 		d.wake(d.in.Now.Add(acceptInterval))
 	}
-	if d.keepsLosingService() {
+	if d.keepsLosingService() || d.keepsLosingSplit() {
 		return d.await(WaitRejected, "a user, because "+d.st.Exposure.Rejection)
 	}
 	if d.st.Exposure.Rejection != "" {
@@ -102,6 +103,9 @@ func (o *observation) rejectionText() (what, remedy string) {
 	retry := fmt.Sprintf("run %s and %s to try again", words.Command("pause", o.reference()), words.Command("resume", o.reference()))
 	if o.keepsLosingService() {
 		return "The version is not at fault", "Keep your tools from pruning the Service, and " + retry
+	}
+	if o.keepsLosingSplit() {
+		return "The version is not at fault", "Configure that tool to ignore weights and rules named weir-*, and " + retry
 	}
 	said := words.Clip(strings.TrimSuffix(o.st.Exposure.Rejection, "."), maxFailure)
 	return "Weir has undone its change, and the version is not at fault. The data plane said: " + said, "Edit the step, or " + retry

@@ -37,6 +37,8 @@ type Route struct {
 	Stamp, HighestStamp int64
 	// ForeignWriter is the field manager that undid the split, if it is undone.
 	ForeignWriter string
+	// ForeignWriteTime is when it did, or zero if that is not known.
+	ForeignWriteTime time.Time
 	// Routes lists the routes as Kind/name, for display.
 	Routes []string
 }

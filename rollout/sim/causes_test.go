@@ -79,7 +79,7 @@ func (env *environment) checkFailure(p *process, old, now *v1alpha1.RolloutStatu
 	lost := old.Record.Lowerings >= 2
 	switch {
 	case l.sawCrash, l.ownFailures[hashNamed(old.Canary.Revision).template] >= 3, env.hasTestFailed(p, old), env.wasRequested(v1alpha1.ActionReject, old):
-	case lost && (l.faltered || l.rewrites >= 3):
+	case lost && l.faltered:
 	case enforced(&env.rollout.live().Spec) && (env.verdictFailed(p, old) || env.verdictMissed(p, old) || env.scrapesMissed(p, old)):
 	case env.approvalMissed(p, old, now), env.classApprovalMissed(p, old):
 	case lost:

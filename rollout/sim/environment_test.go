@@ -217,6 +217,8 @@ type route struct {
 	servedRules          string
 	servedGeneration     int32
 	foreign              bool
+	// rewrittenAt is the time in the managedFields of the tool that has undone the split.
+	rewrittenAt time.Time
 	// changed is when Weir last changed the generation.
 	changed time.Time
 }

@@ -325,19 +325,28 @@ func (env *environment) noteStep(old, now *v1alpha1.RolloutStatus) {
 	}
 }
 
-// checkBeforeZero checks H7: soak time carries over only across a scale to zero, and never exceeds the
-// real exposure.
+// checkBeforeZero checks H7: soak time carries over only across a scale to zero or a rewrite of the routes, and
+// never exceeds the real exposure.
 func (env *environment) checkBeforeZero(p *process, old, now *v1alpha1.RolloutStatus) {
 	kept := time.Duration(now.Release.ExposedSeconds) * time.Second
 	if kept == time.Duration(old.Release.ExposedSeconds)*time.Second {
 		return
 	}
-	if exposed := env.exposed(p); kept > exposed+tolerance {
+	isRewritten := env.ledger.rewrites > 0
+	if exposed := max(env.exposed(p), env.exposedUntilLoss(isRewritten)); kept > exposed+tolerance {
 		env.violate("H7", "%s of exposure are kept, it was %s", kept, exposed)
 	}
-	if kept > 0 && env.target.at(p.View[kindTarget]).replicas >= env.fewestReplicas() {
+	if kept > 0 && !isRewritten && env.target.at(p.View[kindTarget]).replicas >= env.fewestReplicas() {
 		env.violate("H7", "%s of exposure are kept, and the workload is not scaled to zero", kept)
 	}
+}
+
+// exposedUntilLoss returns the exposure that a step had when a rewrite ended it.
+func (env *environment) exposedUntilLoss(isRewritten bool) time.Duration {
+	if !isRewritten {
+		return 0
+	}
+	return env.ledger.beforeZero + env.ledger.lostAt.Sub(env.ledger.lastSince)
 }
 
 // newestToken returns the highest fencing token that p has read.

@@ -393,7 +393,7 @@ func (p *process) observeRoutes(in *decide.Input) {
 		v.Processed = v.Processed && env.processed(r)
 		v.Stamp, v.HighestStamp = min(v.Stamp, r.token), max(v.HighestStamp, r.token)
 		if r.foreign {
-			v.ForeignWriter = "gitops"
+			v.ForeignWriter, v.ForeignWriteTime = "gitops", r.rewrittenAt
 		}
 	}
 	if env.cfg.Unconfirmed {

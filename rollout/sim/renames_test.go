@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -77,6 +78,7 @@ func (env *environment) unsplit(rs *routes) {
 	for i := range rs.n {
 		r := &rs.list[i]
 		r.split, r.weight, r.rules, r.session, r.foreign = false, 0, "", 0, true
+		r.rewrittenAt = time.Time{}
 		r.served, r.servedRules = 0, "" // The model does not follow requests to objects that were replaced.
 		r.generation++
 		r.rv++

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"reflect"
+	"slices"
 	"strconv"
 	"time"
 
@@ -239,7 +240,7 @@ func (env *environment) applyRoutes(replace bool) {
 	if !env.routed() {
 		return
 	}
-	rs, rewritten := env.routes.next(), false
+	rs := env.routes.next()
 	for i := range rs.n {
 		r := &rs.list[i]
 		r.generation++
@@ -248,10 +249,10 @@ func (env *environment) applyRoutes(replace bool) {
 		case !r.split:
 		case !env.cfg.SplitPolicy:
 			r.split, r.weight, r.rules, r.session, r.foreign = false, 0, "", 0, true
-			rewritten = true
+			r.rewrittenAt = env.Now.Truncate(time.Second)
 		case r.rules != "" && env.chance(1, 2): // The policy drops Weir's routing rules if the rules in Git have changed.
 			r.rules, r.foreign = "", true
-			rewritten = true
+			r.rewrittenAt = env.Now.Truncate(time.Second)
 		}
 		if r.session > 0 && env.chance(1, 2) {
 			r.session = 0
@@ -260,7 +261,7 @@ func (env *environment) applyRoutes(replace bool) {
 			r.token = 0
 		}
 	}
-	if rewritten {
+	if slices.ContainsFunc(rs.list[:rs.n], func(r route) bool { return r.foreign }) {
 		env.ledger.rewrites++
 	}
 	env.touched = true

@@ -1933,6 +1933,20 @@ spec:
                       that have started a container since this time.
                     format: date-time
                     type: string
+                  rewrites:
+                    description: rewrites counts how often a tool has removed the
+                      split from the routes while the step made no progress.
+                    properties:
+                      count:
+                        description: count is their number. Writes within five seconds
+                          count once, and the thirteenth blocks the release.
+                        format: int32
+                        type: integer
+                      lastTime:
+                        description: lastTime is when the last one was counted.
+                        format: date-time
+                        type: string
+                    type: object
                   rollingUpdate:
                     description: rollingUpdate is true once a release with capacity
                       Replace may have begun its rolling update.
@@ -2204,7 +2218,7 @@ spec:
                     type: string
                   exposedSeconds:
                     description: |-
-                      exposedSeconds is how long the step had traffic before the workload was scaled to zero. This time counts toward the step's soak time when the workload scales up again.
+                      exposedSeconds is how long the step had traffic before the workload was scaled to zero, or a tool rewrote the routes. This time counts toward the step's soak time when the traffic is back.
                     format: int64
                     type: integer
                   failedRevision:

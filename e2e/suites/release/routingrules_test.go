@@ -98,7 +98,7 @@ func TestAbortExperiment(t *testing.T) {
 }
 
 // TestRoutingRulesUnderGitOps checks that matches and mirroring survive three tools that each reapply the route about
-// once a second. Without mutating policies, the release ends the third time that Weir's rules are removed.
+// once a second. Without mutating policies, they keep the canary from its traffic, and the release is held.
 func TestRoutingRulesUnderGitOps(t *testing.T) {
 	t.Parallel()
 	for name, rules := range map[string]v1alpha1.Extras{"matches": cohort(), "mirror": {Mirror: &v1alpha1.Mirror{Weight: 50}}} {
@@ -114,9 +114,9 @@ func TestRoutingRulesUnderGitOps(t *testing.T) {
 			loadWith(f, byHeader, "X-Cohort=b")
 			f.Push("v2", nil)
 			if framework.PausedMode() {
-				r := f.Await("the rollback", framework.RolledBack(1))
-				if got, want := r.Status.Release.Message, "HTTPRoute/shop was rewritten 3 times"; !strings.Contains(got, want) {
-					t.Errorf("the rollback says %q, without %q", got, want)
+				r := f.Await("the end of the fight", framework.InState(v1alpha1.ReasonHeld))
+				if got, want := r.Status.Exposure.Rejection, "keeps rewriting the split of HTTPRoute/shop"; !strings.Contains(got, want) {
+					t.Errorf("the release is held because %q, without %q", got, want)
 				}
 				return
 			}
@@ -129,7 +129,7 @@ func TestRoutingRulesUnderGitOps(t *testing.T) {
 			f.ShareIs(framework.ViaGateway, "v1", 1, from, to)
 			f.EndStep(0)
 			r := f.Await("the promotion", framework.Promoted(1))
-			if n := r.Status.Record.Lowerings; n > 0 {
+			if n := r.Status.Record.Rewrites.Count; n > 0 {
 				t.Errorf("the tools have taken the exposure away %d times", n)
 			}
 			if diff := cmp.Diff(written.Object["spec"], routeInGit(f).Object["spec"]); diff != "" {

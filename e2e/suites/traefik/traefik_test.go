@@ -174,7 +174,7 @@ func TestPatterns(t *testing.T) {
 		return r.Generation == route.Generation+1 && len(r.Spec.Rules) == 10 && *pattern(r) == "^(?:12|34)$"
 	})
 	f.Must(err)
-	if n := f.Await("the step to go on", framework.AtStep(0)).Status.Record.Lowerings; n > 0 {
+	if n := f.Await("the step to go on", framework.AtStep(0)).Status.Record.Rewrites.Count; n > 0 {
 		t.Errorf("the old pattern counts as %d losses of exposure", n)
 	}
 	from, to := f.During(0, 2*time.Second)

@@ -139,6 +139,7 @@ func (k ByKind) LaggingRoute(ctx context.Context, namespace string, matches func
 func worstOf(a, b providers.Observation) providers.Observation {
 	services := slices.Concat(a.Services, b.Services)
 	slices.Sort(services)
+	a.AddForeignWrite(b.ForeignWriter, b.ForeignWriteTime)
 	return providers.Observation{
 		Split: a.Split || b.Split, Weight: max(a.Weight, b.Weight), LowestWeight: min(a.LowestWeight, b.LowestWeight),
 		Extras: a.Extras || b.Extras, Whole: a.Whole && b.Whole, Stray: a.Stray || b.Stray, Loose: a.Loose || b.Loose,
@@ -146,7 +147,7 @@ func worstOf(a, b providers.Observation) providers.Observation {
 		Message: cmp.Or(a.Message, b.Message), Unannounced: a.Unannounced || b.Unannounced,
 		Unsplit: a.Unsplit || b.Unsplit || a.Split != b.Split, LoadBalancer: cmp.Or(a.LoadBalancer, b.LoadBalancer),
 		Unconfirmed: cmp.Or(a.Unconfirmed, b.Unconfirmed), Uncounted: cmp.Or(a.Uncounted, b.Uncounted), Warnings: slices.Concat(a.Warnings, b.Warnings),
-		Sticky: a.Sticky || b.Sticky, NodePorts: a.NodePorts || b.NodePorts, ForeignWriter: cmp.Or(a.ForeignWriter, b.ForeignWriter),
+		Sticky: a.Sticky || b.Sticky, NodePorts: a.NodePorts || b.NodePorts, ForeignWriter: a.ForeignWriter, ForeignWriteTime: a.ForeignWriteTime,
 		Stamp: min(a.Stamp, b.Stamp), HighestStamp: max(a.HighestStamp, b.HighestStamp),
 		Services: slices.Compact(services), Routes: slices.Concat(a.Routes, b.Routes),
 	}

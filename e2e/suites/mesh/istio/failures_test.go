@@ -34,7 +34,7 @@ func TestGitOpsWriters(t *testing.T) {
 		m.EndStep(i)
 	}
 	r := m.Await("the promotion", framework.Promoted(1))
-	if n := r.Status.Record.Lowerings; n > 0 {
+	if n := r.Status.Record.Rewrites.Count; n > 0 {
 		framework.Unsafe(t, "the tools have taken the exposure away %d times", n)
 	}
 	tools.Round(t)
@@ -59,8 +59,8 @@ func (m *mesh) service() *unstructured.Unstructured {
 	return manifest
 }
 
-// TestUndone checks that, if a tool removes the split once, an event names the tool and the route, the
-// step restarts, and the release completes.
+// TestUndone checks that, if a tool removes the split once, an event names the tool and the route, Weir
+// restores it, and the release completes.
 func TestUndone(t *testing.T) {
 	t.Parallel()
 	m := open(t, "undone", virtualService)
@@ -68,14 +68,13 @@ func TestUndone(t *testing.T) {
 	m.call("http")
 	m.Manage(v1alpha1.RolloutSpec{Traffic: byVirtualService(), Steps: framework.HeldSteps(50)})
 	m.Push("v2", nil)
-	m.Await("the step", framework.AtStep(0))
+	m.During(0, 5*time.Second) // An earlier write belongs to the sync that has pushed the version.
 
 	manifest := m.object(virtualService)
 	manifest.SetLabels(map[string]string{"weir.dev/split": "off"}) // Exempt the write from the split policy.
 	manifest.SetResourceVersion(m.Live(manifest).GetResourceVersion())
 	m.Must(m.Admin.Update(t.Context(), manifest, client.FieldOwner("argocd-controller")))
-	m.Await("the loss to be seen", func(r *v1alpha1.Rollout) bool { return r.Status.Record.Lowerings == 1 })
-	m.AwaitEvent("RouteRewritten", "argocd-controller has rewritten the split of VirtualService/shop, so the step restarts")
+	m.AwaitEvent("RouteRewritten", "argocd-controller has rewritten the split of VirtualService/shop, so Weir restores it")
 	m.awaitWeight(m.sidecar, 0, 0.5, 80)
 	from, to := m.During(0, sample)
 	m.ShareIs("http", "v2", 0.5, from, to)
