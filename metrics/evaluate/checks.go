@@ -19,7 +19,10 @@ func (e *evaluation) checks() []check {
 	case e.judgesRevert() && isErrorsOnly:
 		return []check{checkTotal, apart(ifServesLess(checkRefusesAll))}
 	case e.judgesRevert():
-		return revertChecks()
+		return []check{
+			checkTotal, checkSamples, checkLabels, checkSelectors,
+			apart(ifServesLess(checkRefusesAll)), apart(ifServesLess(checkHangs)), apart(ifServesLess(checkUnanswered)),
+		}
 	case isErrorsOnly:
 		return []check{checkTotal, apart(checkRefusals)}
 	}

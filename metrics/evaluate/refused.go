@@ -88,7 +88,9 @@ func checkRefusals(e *evaluation) (finding, error) {
 			return finding{suspect, outcome{message: text + ": a verdict needs more data", figures: f, wait: wait}}, nil
 		}
 		o := e.unserved(f, text+". Up to "+percent(tolerated)+" is tolerated"+hint, m.fraction(own.all), m.fraction(control))
-		o.needsSecondPod = m.By == nil && successes >= 1 && !isAbove(own.otherPods, suspicious) && !e.request.IsAlone()
+		mayBeOnePod := successes >= 1 && !isAbove(own.otherPods, suspicious)
+		canComparePods := m.By == nil && !e.request.IsAlone()
+		o.needsSecondPod = mayBeOnePod && canComparePods
 		return found(o), nil
 	}
 	if e.exceeds(own.all, tolerated) {

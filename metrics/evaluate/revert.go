@@ -30,14 +30,6 @@ func (e *evaluation) judgesRevert() bool {
 	return e.request.IsRevert && e.comparison.Kind() == judge.Errors
 }
 
-// revertChecks returns the checks for a Ratio of a revert.
-func revertChecks() []check {
-	return []check{
-		checkTotal, checkSamples, checkLabels, checkSelectors,
-		apart(ifServesLess(checkRefusesAll)), apart(ifServesLess(checkHangs)), apart(ifServesLess(checkUnanswered)),
-	}
-}
-
 // compareRevert returns the outcome of checkTotal for a revert.
 func (e *evaluation) compareRevert(canary tally.Counted) (outcome, error) {
 	c, events := e.comparison, canary.Of(0)

@@ -157,12 +157,27 @@ func (e *evaluation) routedWork(m measure, canary, stable tally.Counted, hasPass
 // untilFirstWork reports an unrouted canary as idle while the step is too new to tell. A step that requires
 // only NoFailure would otherwise end before checkShare applies.
 func (e *evaluation) untilFirstWork(o outcome) outcome {
-	m := e.comparison
-	tooNew := o.reason == ReasonNoRequests && e.isStepNew() || o.reason == ReasonNotSeenYet && e.inGracePeriod(e.stepStart())
-	if tooNew && !e.request.IsRevert && !e.routed() && !m.PerTime && m.By == nil && len(e.request.StablePods) > 0 && !e.request.StepStart.IsZero() {
+	hasNoRequestYet := o.reason == ReasonNoRequests && e.isStepNew()
+	hasNoSampleYet := o.reason == ReasonNotSeenYet && e.inGracePeriod(e.stepStart())
+	isTooNew := hasNoRequestYet || hasNoSampleYet
+
+	if isTooNew && e.needsWork() {
 		o.reason = ReasonNoWork
 	}
+
 	return o
+}
+
+// needsWork reports whether the step must show that the canary takes work from the stable pods.
+func (e *evaluation) needsWork() bool {
+	switch m := e.comparison; {
+	case e.request.IsRevert, e.routed():
+		return false
+	case m.PerTime, m.By != nil: // Such a metric does not count the work of a version.
+		return false
+	default:
+		return len(e.request.StablePods) > 0 && !e.request.StepStart.IsZero()
+	}
 }
 
 // mostPodsBusy reports whether at least half of the running stable pods had work in this step. A single busy
