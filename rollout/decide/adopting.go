@@ -124,10 +124,12 @@ func (o *observation) howPromoted(message string) string {
 		message = fmt.Sprintf("promoted by %s (%s) before its last step had ended", r.Command.Username, r.Command.Approval)
 	}
 	notes := []string{message}
-	if r.Revert {
+	switch shortcutOf(r, nil) {
+	case shortcutExempt:
 		notes = append(notes, "a revert, in one step")
-	} else if r.GoesBack {
+	case shortcutRevert:
 		notes = append(notes, "a revert")
+	case shortcutNone, shortcutFix:
 	}
 	if len(r.SkippedApprovals) > 0 {
 		notes = append(notes, "without "+approvalsText(r.SkippedApprovals))

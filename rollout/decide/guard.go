@@ -123,7 +123,7 @@ func (d *draft) ending() ending {
 		return ending{cause: v1alpha1.CauseUserAbort, message: d.unmanagedText()}
 	case refused.cause != "":
 		return refused // Checked first, so that a simultaneous revert does not hide the failure.
-	case d.templateKind() == versionStable:
+	case d.templateKind() == versionStable && !d.wouldResumeIncident():
 		return ending{cause: v1alpha1.CauseReverted, message: "the template was reverted to the stable version", live: known}
 	case t.Revision != st.Canary.Revision && superseded.cause != "":
 		return superseded

@@ -20,7 +20,6 @@ func (h *serviceHealth) withCause(finding string) string {
 // degradedCondition returns the condition Degraded, or the zero value if the status has none.
 func (d *description) degradedCondition() metav1.Condition {
 	c := metav1.Condition{Type: v1alpha1.ConditionDegraded, Status: metav1.ConditionTrue, Reason: v1alpha1.ReasonPodsUnavailable}
-	reason, message := d.failingCondition()
 	switch h := &d.health; {
 	case h.failing != "":
 		c.Reason, c.Message = v1alpha1.ReasonPodsFailing, h.failing
@@ -34,8 +33,8 @@ func (d *description) degradedCondition() metav1.Condition {
 		c.Message = h.withCause("Most pods are unavailable")
 	case d.isStableFailing():
 		c.Reason, c.Message = v1alpha1.ReasonStableFailing, d.stableFailureText()
-	case reason != "":
-		c.Reason, c.Message = reason, message
+	case d.hasUnendedFailure():
+		c.Reason, c.Message = d.failingCondition()
 	case d.st.Release.Watch.StartTime != nil:
 		return d.watchCondition()
 	default:

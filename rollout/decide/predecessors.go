@@ -63,21 +63,18 @@ func (o *observation) followsRevert() bool {
 // templateFollowsRevert is like followsRevert for the workload's template, whose release need not have begun.
 // It is false on cached reads.
 func (o *observation) templateFollowsRevert() bool {
-	if len(o.in.Fleet.Predecessors) == 0 || !o.isTemplateRead() {
-		return false
-	}
-
-	return new(o.templatePushes()).FollowsRevert(o.in.Fleet.Predecessors)
+	return o.mayTemplateFollow() && new(o.templatePushes()).FollowsRevert(o.in.Fleet.Predecessors)
 }
 
 // templateLeavesRelease reports whether the workload's template takes back the running release, while a predecessor
 // goes back too. It is false on cached reads.
 func (o *observation) templateLeavesRelease() bool {
-	if len(o.in.Fleet.Predecessors) == 0 || !o.isTemplateRead() {
-		return false
-	}
+	return o.mayTemplateFollow() && new(o.templatePushes()).LeavesWithRevert(releaseVersion(&o.st.Record), o.in.Fleet.Predecessors)
+}
 
-	return new(o.templatePushes()).LeavesWithRevert(releaseVersion(&o.st.Record), o.in.Fleet.Predecessors)
+// mayTemplateFollow reports whether there are predecessors, and the template can be compared with their pushes.
+func (o *observation) mayTemplateFollow() bool {
+	return len(o.in.Fleet.Predecessors) > 0 && o.isTemplateRead()
 }
 
 // releasePushes returns the pushes that have led to the running release.

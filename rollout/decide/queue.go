@@ -19,7 +19,9 @@ func (o *observation) queued() string {
 	t, st := &o.in.Target, o.st
 	adopting := o.stage == v1alpha1.StageAdopting && !o.hasReplacedPods()
 	switch {
-	case !o.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Stable.Revision, t.Revision == st.Canary.Revision:
+	case !o.stage.GoesUp() && !adopting, t.UID != st.Workload.UID, t.Revision == st.Canary.Revision:
+		return ""
+	case t.Revision == st.Stable.Revision && !o.wouldResumeIncident():
 		return ""
 	case o.endsIncident():
 		return t.Revision
@@ -77,6 +79,8 @@ func (o *observation) whyNotQueue() string {
 	t, c := &o.in.Target, o.canary
 	unfit := find(o.userServices, func(b *Backend) bool { return b.MissesCanary })
 	switch {
+	case o.wouldResumeIncident():
+		return ""
 	case o.templateKind() == versionPrevious:
 		return "it goes back to an earlier version"
 	case o.templateFollowsRevert(), o.templateLeavesRelease():

@@ -145,10 +145,11 @@ func (v version) isNewerThan(other version, history []v1alpha1.HistoryEntry) boo
 	return own != nil && others != nil && own.Number > others.Number
 }
 
-// isProvenFailure is like isFailure, but false for an abort. Whoever retries an aborted revert is still in an incident.
-func isProvenFailure(cause v1alpha1.Cause) bool {
-	return isFailure(cause) && cause != v1alpha1.CauseUserAbort
-}
+// isExcusable reports whether a version still counts as a revert after such an end. Whoever retries an aborted revert
+// is still in an incident.
+func isExcusable(cause v1alpha1.Cause) bool { return cause == v1alpha1.CauseUserAbort }
+
+func isProvenFailure(cause v1alpha1.Cause) bool { return isFailure(cause) && !isExcusable(cause) }
 
 // hasEndedSince reports whether a release of v has been rolled back after the release h, for a cause that matches.
 func (v version) hasEndedSince(h *v1alpha1.HistoryEntry, history []v1alpha1.HistoryEntry, matches func(v1alpha1.Cause) bool) bool {
@@ -162,7 +163,7 @@ func (o *observation) isTemplateRevert() bool {
 	isEarlier := o.in.Target.version() != o.stableVersion() && o.templateVersion().isRevert(o.st)
 	isRevert := isEarlier || o.templateFollowsRevert()
 	past := o.pastFailure()
-	hasFailed := past != nil && past.Cause != v1alpha1.CauseUserAbort
+	hasFailed := past != nil && !isExcusable(past.Cause)
 
 	return isRevert && !hasFailed || o.isExempt()
 }

@@ -128,20 +128,18 @@ func (o *observation) isServedByCanary() bool {
 	}
 }
 
-// failingCondition returns the reason and the message of Degraded for a failure that a release has yet to end.
-func (o *observation) failingCondition() (reason, message string) {
-	r := &o.st.Release
+// hasUnendedFailure reports whether a release has yet to end a failure of the stable version.
+func (o *observation) hasUnendedFailure() bool {
+	return o.stage.UnderWay() && o.stableFailure() != "" && !o.isServedByCanary()
+}
 
-	switch {
-	case !o.stage.UnderWay(), o.isServedByCanary():
-		return "", ""
-	case r.StableFailing != "" && o.stage.GoesUp():
+// failingCondition returns the reason and the message of Degraded for such a failure.
+func (o *observation) failingCondition() (reason, message string) {
+	if o.st.Release.StableFailing != "" && o.stage.GoesUp() {
 		return v1alpha1.ReasonStableFailing, o.stableFailingText()
-	case o.stableFailure() != "":
-		return v1alpha1.ReasonWorseThanBefore, "The service is still degraded: " + strings.TrimSuffix(o.stableFailure(), ".")
-	default:
-		return "", ""
 	}
+
+	return v1alpha1.ReasonWorseThanBefore, "The service is still degraded: " + strings.TrimSuffix(o.stableFailure(), ".")
 }
 
 // stableFinding compares the versions in the metric in which only stable fails.
@@ -159,10 +157,15 @@ func (o *observation) stableFailingText() string {
 // the analysis only reports.
 func (d *draft) reportStableFailure() {
 	r := &d.st.Release
-	isPending := r.RestartAt != nil && (!d.st.Record.RestartDeferred || d.isRestartInSteps() && !d.hasFreeWay())
-	if !d.stage.GoesUp() || !blamesStable(d.verdict) || !isPending || r.StableFailure != "" {
+
+	switch {
+	case !d.stage.GoesUp(), r.RestartAt == nil, r.StableFailure != "", !blamesStable(d.verdict):
+		return
+	case !d.st.Record.RestartDeferred: // Weir replaces the pods already.
+	case !d.isRestartInSteps(), d.hasFreeWay():
 		return
 	}
+
 	st := d.edit()
 	st.Release.StableFailure = d.stableFinding()
 	if !d.in.Rollout.Spec.Analysis.Reports() {

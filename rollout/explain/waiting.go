@@ -93,7 +93,7 @@ func (s *Subject) VersionName(revision string) string {
 // queuedName names the version that waits behind the release.
 func (s *Subject) queuedName() string { return s.VersionName(s.Release.QueuedRevision) }
 
-// lacksTemplate reports whether a release with Replace is held because a newer version has overwritten its template.
+// lacksTemplate reports whether a release is held because a newer version has overwritten its template.
 func lacksTemplate(r *v1alpha1.Rollout) bool {
 	if reason := r.Status.Wait.Reason; reason != "" {
 		return reason == v1alpha1.WaitTemplate
