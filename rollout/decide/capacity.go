@@ -1,10 +1,6 @@
 package decide
 
-import (
-	"slices"
-
-	"github.com/weir-dev/weir/apis/v1alpha1"
-)
+import "github.com/weir-dev/weir/apis/v1alpha1"
 
 // A version gets a share of the requests only if it has the pods for it, unless nothing else may serve.
 
@@ -17,6 +13,10 @@ func (o *observation) canCarry(pods, weight int32) bool {
 // room, stable would never get them.
 func (o *observation) isStableTooSmall(g *podGroup) bool {
 	s := o.stable
+	if o.st.Stable.Revision == "" {
+		s = o.sole
+	}
+
 	switch {
 	case !g.serves(), !s.serves(), !o.isManaged(), o.takesPlaces(), s.LacksRoom, s.Refused:
 		return false
@@ -72,32 +72,6 @@ func (o *observation) isCanaryGrowing() bool {
 	}
 	isStuck := c.Obstacle != "" || c.Stuck != "" && !c.MayBeSlow
 	return c.Available >= o.old.Canary.AvailableReplicas && !c.Faltering && !isStuck
-}
-
-// lastServer returns a canary that serves without a release, and that the workload's pods cannot replace yet, or nil.
-// A restore or a forced deletion of the Rollout leaves such pods.
-func (o *observation) lastServer() *podGroup {
-	switch {
-	case o.stage.UnderWay(), o.unmanaged, o.st.Record.Unmet, o.takesPlaces(), o.in.Target.Replicas == 0:
-		return nil
-	}
-	return find(o.canaries(), func(g *podGroup) bool {
-		isSelected := len(o.userServices) == 0 || slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.selects(g.Hash) })
-		isNeeded := g.serves() && o.busiest == nil || o.isStableTooSmall(g) && !o.deleting
-		return isSelected && isNeeded
-	})
-}
-
-// mayKeepServing reports whether a result of lastServer becomes the fallback of a release that begins.
-func (o *observation) mayKeepServing(g *podGroup) bool {
-	if g == nil {
-		return false
-	}
-	if !o.shielded && g.Size >= o.in.Target.Replicas {
-		return true // It gains neither callers nor pods.
-	}
-	hasAllRequests := slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.Revision == g.Hash })
-	return hasAllRequests || g != o.canary || o.mayBeFallback()
 }
 
 // stablePods is like stableAvailable, but also counts pods that cannot take over yet.

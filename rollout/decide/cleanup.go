@@ -14,7 +14,7 @@ func (d *decider) ensureClear() bool {
 	if !d.in.Fresh {
 		return d.awaitLiveRead()
 	}
-	if !d.ensure(d.closedGoal(whyOver)) {
+	if !d.awaitTakeover() || !d.ensure(d.closedGoal(whyOver)) {
 		return false
 	}
 	if d.lastServer() != nil {

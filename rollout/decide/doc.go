@@ -39,6 +39,7 @@
 //	propagation.go  when a load balancer has followed, with serving.go and propagation_*.go
 //	nopods.go       no pin and no wait for a workload that is gone
 //	fallback.go     which revision serves while stable is down
+//	leftovers.go    a canary that a former Rollout has left
 //	capacity.go     whether a version has the pods for its share
 //	unread.go       failed reads
 //	unseen.go       no traffic for a canary that the analysis cannot see

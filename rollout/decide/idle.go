@@ -22,7 +22,7 @@ func (d *decider) planIdle() {
 			d.strategy.hold(holdDespiteProblem)
 		}
 		d.keepServicesOnStable()
-		if isExposed := d.ownsRoutes() && d.in.Route.exposes(); isExposed && (d.in.Fresh || d.awaitLiveRead()) {
+		if isExposed := d.ownsRoutes() && d.in.Route.exposes(); isExposed && d.ensureLive() && d.onlyRoutedServer() == nil {
 			d.ensure(d.closedGoal("no release is under way"))
 		}
 		d.await(WaitProblem, d.in.Problems[0].Message)

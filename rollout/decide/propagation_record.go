@@ -181,6 +181,9 @@ func (d *decider) recordPropagation() {
 	was, now := d.st.Record.Propagation, d.propagation
 	isSplit := d.in.Route.isSplit()
 	isNeeded := d.delay > 0 && (d.stage.UnderWay() || d.isPropagating || was != nil && !d.stateful && (isSplit || d.needsCleanup || d.hasServices()))
+	if d.delay > 0 && d.onlyRoutedServer() != nil {
+		isNeeded = true // That may last, and each reconcile would count the delay anew.
+	}
 	if b := now.Backends; b.Value == backendsRemoved && b.Since != nil && !d.awaitTime(d.followedAt(b)) {
 		isNeeded = true // A kept Service may yet have to be deleted.
 	}

@@ -154,7 +154,7 @@ func (rs replicaSets) settle() bool {
 	if t.isHeld() && rs.heldStable() != nil && !rs.ensureKnown() {
 		return false // Services that fit only stable must stay pinned until stable is known.
 	}
-	if !rs.awaitTakeover() || !rs.ensureClear() || !rs.ensurePreview("") {
+	if !rs.ensureClear() || !rs.ensurePreview("") {
 		return false
 	}
 	if t.UID != rs.st.Workload.UID && t.Label == "" && rs.pausedByOthers {

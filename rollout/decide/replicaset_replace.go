@@ -162,7 +162,16 @@ func (rs replacingSets) discard(scope discardScope) bool {
 // roll out, a user may have resumed the Deployment since. A copy of the lock shows that the steps had passed.
 func (rs replicaSets) isAbandoned(s *podGroup) bool {
 	promoted := rs.stage == v1alpha1.StageAdopting || s.Vetoed || s.Hash == rs.st.Stable.Revision
-	return s.Attached && !promoted && rs.sole != s && (!rs.mayRoll || s.Revision != rs.in.Target.Revision)
+	hasTemplate := s.Revision == rs.in.Target.Revision
+
+	switch {
+	case !s.Attached, promoted:
+		return false
+	case rs.sole == s: // A scale-down can leave it alone too, and the template is then still held.
+		return hasTemplate && rs.in.Target.isHeld() && len(rs.groups) > 1
+	default:
+		return !rs.mayRoll || !hasTemplate
+	}
 }
 
 func (rs replacingSets) attach(pods int32, why string) {

@@ -119,7 +119,7 @@ func (rs replacingSets) sparedByUpdate(c *podGroup) int32 {
 // awaitAbandoned lets the canary of a lost Rollout give way like a failed one, for at most the progress
 // deadline. It reports whether the service can do without it.
 func (rs replacingSets) awaitAbandoned() bool {
-	until := rs.in.Rollout.CreationTimestamp.Add(rs.timeout)
+	until := rs.roomDeadline()
 	serves := rs.inPlace || slices.ContainsFunc(rs.userServices, func(b *Backend) bool { return b.Exists && selectsAll(b.Revision) })
 	if rs.st.Release.Number > 0 || !serves || !rs.in.Now.Before(until) {
 		return true

@@ -3,7 +3,6 @@ package decide
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -27,17 +26,6 @@ func (d *decider) awaitRestored() bool {
 		return true
 	}
 	d.keepServicesOnStable()
-	return d.await(WaitFirst, awaitsRestoredPods)
-}
-
-// awaitTakeover reports whether restored routes may leave their canary. It keeps its share while stable is starting.
-func (d *decider) awaitTakeover() bool {
-	isNeeded := func(g *podGroup) bool { return g.serves() && d.stablePods() == 0 || d.isStableTooSmall(g) }
-	mayStart := d.in.Route.exposes() && d.st.Release.Number == 0 && d.in.Config.StableTrouble == ""
-	if !mayStart || !slices.ContainsFunc(d.canaries(), isNeeded) || d.awaitTime(d.in.Target.Created.Add(RestoreTime)) {
-		return true
-	}
-	d.ensureFinalizer()
 	return d.await(WaitFirst, awaitsRestoredPods)
 }
 

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
 
@@ -155,7 +156,22 @@ func (o *observation) sizeWith(by sharing) int32 {
 	if o.stateful && o.harm() != nil {
 		return max(o.updated, o.begun) // Neither an edit nor scaling replaces a further stable pod.
 	}
-	return max(o.stepSize(o.step(), o.st.Record.DesiredWeight, by), o.updated, o.begun)
+	return max(o.stepSize(o.step(), o.st.Record.DesiredWeight, by), o.updated, o.begun, o.podsInOutage())
+}
+
+// podsInOutage returns how many pods a canary keeps, whatever its step asks for, because no other version has any.
+func (o *observation) podsInOutage() int32 {
+	if o.takesPlaces() || o.busiest != nil || o.fallback().isActive() {
+		return 0
+	}
+
+	// Without a route, a Service takes in no more pods than the step allows.
+	hasCallers := slices.ContainsFunc(o.userServices, func(b *Backend) bool { return b.selects(o.st.Canary.Revision) })
+	if o.switched && !hasCallers {
+		return 0
+	}
+
+	return min(o.available, o.canary.orEmpty().Size, o.in.Target.Replicas)
 }
 
 // requiredSize is like desiredSize, but leaves out the pods that only even out the load, if the step has begun

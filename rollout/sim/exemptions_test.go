@@ -105,7 +105,6 @@ var (
 
 // The Rollout was deleted by force.
 var (
-	leftoversCleared  = limit(440, "O1: a new Rollout removes what the former one left")
 	previewAfterForce = limit(65, "H17: the preview also selects a former Rollout's canary that serves for stable")
 	routesNotNamed    = limit(65, "L4: a new Rollout is deleted while it names other routes than the former one")
 	pausedAfterForce  = limit(1700, "L5: the workload stays paused after a forced deletion")
@@ -157,8 +156,7 @@ var (
 
 // replaceLimits returns the limits for schedules with Replace. These have an autoscaler, and most begin during
 // a release. Surge has similar rates in such schedules, except for scaledInHandover (a rolling update lasts
-// longer), podsChangedBeforeRollback (a rollback starts pods) and
-// leftoversCleared (see checkAbandoned).
+// longer) and podsChangedBeforeRollback (a rollback starts pods).
 func replaceLimits() simtest.Limits {
 	all := maps.Clone(limits)
 	for e, perMillion := range map[exemption]int{
@@ -183,7 +181,6 @@ func replaceLimits() simtest.Limits {
 		adoptionUnplanned:         360,
 		oldAfterTemplateChange:    160,
 		oldForAMoment:             1600,
-		leftoversCleared:          2400,
 		pausedAfterForce:          4600,
 		splitAfterForce:           3600,
 		callersAfterOutage:        3300,

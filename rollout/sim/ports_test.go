@@ -144,7 +144,7 @@ func (env *environment) isKeptFromUsers() bool {
 	case stageOf(st).GoesUp():
 		return len(st.Release.PendingApprovals) > 0 || env.rollout.live().Spec.OnStableDown == v1alpha1.StableDownHold
 	default:
-		return st.Record.Unmet
+		return st.Record.Unmet || env.isLeftoverConfined()
 	}
 }
 

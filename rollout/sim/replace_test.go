@@ -331,8 +331,7 @@ func (env *environment) servesByPods() bool {
 	return !env.routed() || user.exists && user.pin.selectsAll()
 }
 
-// checkAbandoned checks O1 for the canary of a lost Rollout: its pods stay while they are the only ones,
-// until the progress deadline.
+// checkAbandoned checks O1 for the canary of a lost Rollout: its pods stay while they are the only ones.
 func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
 	ro, all, c := &p.rollout, &p.kept.sets, p.kept.named(e)
 	if !env.cfg.Replace || !env.servesByPods() || ro.Status.Release.Number > 0 || c == nil || min(c.size, c.available, p.kept.target.replicas) == 0 {
@@ -341,8 +340,7 @@ func (env *environment) checkAbandoned(p *process, e *decide.Effect) {
 	if read := &p.backends[0]; env.routed() && (!read.Exists || read.Revision != "" && read.Revision != v1alpha1.PinBoth) {
 		return // It got no requests when Weir read the Service.
 	}
-	late := p.Clock().Sub(ro.CreationTimestamp.Time) >= ro.Spec.ProgressDeadline.Or(10*time.Minute)
-	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && (s.available > 0 || s.hash == p.surge) }) && !env.exemptIf(late, leftoversCleared) {
+	if !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.id != c.id && (s.available > 0 || s.hash == p.surge) }) {
 		env.violate("O1", "a new Rollout deletes %s, which has the only pods", c.hash)
 	}
 }

@@ -185,7 +185,7 @@ func (env *environment) checkEviction(p *process, in *decide.Input, d *decide.De
 
 // havePodsChanged reports whether pods have changed between a decision and its effect. An eviction makes one change itself.
 func (env *environment) havePodsChanged(p *process, e *decide.Effect) bool {
-	if env.hasLostSurge(p) {
+	if env.hasLostSurge(p) || env.hasGainedSurge(p, e) {
 		return true
 	}
 	if e.Kind == decide.EffectEvict {
@@ -218,4 +218,9 @@ func (env *environment) checkRestarted() {
 			env.violate("R1", "a restart has not reached a pod of %s, in stage %s", s.hash, st.Release.Stage)
 		}
 	}
+}
+
+// hasGainedSurge reports whether e deletes an additional pod that has become available since p read it.
+func (env *environment) hasGainedSurge(p *process, e *decide.Effect) bool {
+	return e.Kind == decide.EffectDeleteSurge && p.surge == hash{}
 }

@@ -52,6 +52,25 @@ func (env *environment) finishRestore() bool {
 	return missing
 }
 
+// isLeftoverConfined reports whether a new Rollout has gates that keep the canary of a former one to its share.
+func (env *environment) isLeftoverConfined() bool {
+	spec := &env.rollout.live().Spec
+	hasApprovals := slices.ContainsFunc(spec.Steps, func(s v1alpha1.Step) bool { return len(approvals(s.Gates)) > 0 })
+	hasGates := hasApprovals || len(env.leader.policy.approvals) > 0 || spec.OnStableDown == v1alpha1.StableDownHold
+
+	return hasGates && env.status().Release.Number == 0
+}
+
+// isLeftoverSuperseded reports whether a push has superseded the canary of a former Rollout, which gates or the
+// ports of the user's Service keep from serving for stable.
+func (env *environment) isLeftoverSuperseded(p *process) bool {
+	services := env.services.live()
+	left := services.canary.pin.template
+	isUnfit := env.status().Release.Number == 0 && !services.user.asked.reaches(left)
+
+	return p.kept.target.template != left && (isUnfit || env.isLeftoverConfined())
+}
+
 // wasLeftUnpinned reports whether a former Rollout has left the user's Service open to the canary of the first release.
 func (env *environment) wasLeftUnpinned(p *process, first *v1alpha1.RolloutStatus) bool {
 	pin := env.services.live().user.pin

@@ -62,7 +62,7 @@ func (env *environment) checkCanaryShare(p *process, e *decide.Effect, before in
 	case stageOf(st) != v1alpha1.StageRollingBack || after <= before || !env.hasPods(hashNamed(st.Stable.Revision)):
 	case st.Record.StandIn != "" && !env.canTakeOver(hashNamed(st.Stable.Revision)):
 	case env.stale(p) && env.exempt(staleShare):
-	case (env.changedSince(p) || st.Record.StandIn != "" && env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeRollback):
+	case (env.havePodsChanged(p, e) || st.Record.StandIn != "" && env.hasCapacityChanged(p)) && env.exempt(podsChangedBeforeRollback):
 	case env.evictsAfterLostPin(p, e) && env.exempt(pinStripped):
 	default:
 		env.violate("O2", "%s brings %s of the requests to %s, which is rolled back, it was %s", effectName(e.Kind), percent(after), st.Canary.Revision, percent(before))
@@ -79,13 +79,6 @@ func (env *environment) evictsAfterLostPin(p *process, e *decide.Effect) bool {
 func (env *environment) followsLostPin(p *process, e *decide.Effect, kind decide.EffectKind) bool {
 	read := env.services.at(p.View[kindServices]).user.pin
 	return e.Kind == kind && !read.selectsAll() && read != hashNamed(e.Revision) && env.services.live().user.pin == hash{}
-}
-
-// clearsLeftovers reports whether e removes what a former Rollout has left. A weight or a canary that is older than
-// the first release is such a leftover even after the new Rollout has added its finalizer.
-func (env *environment) clearsLeftovers(e *decide.Effect) bool {
-	takesPlaces := env.cfg.Replace && (env.ledger.forced || e.Kind == decide.EffectDeleteCanary)
-	return env.status().Release.Number == 0 && (e.Kind == decide.EffectSetWeight || takesPlaces)
 }
 
 func share(serves bool, of int32) int32 {
@@ -117,7 +110,6 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 	case e.Kind == decide.EffectEvict && env.config.surge == e.Revision: // The surge pod serves, even if no other could start by now.
 	case e.Kind == decide.EffectEvict && env.cfg.Replace && env.target.live().replicas == 1 && env.exempt(onlyPodRestarts):
 	case env.replaced(st) && env.exempt(workloadReplaced):
-	case env.clearsLeftovers(e) && env.exempt(leftoversCleared):
 	case env.followsLostPin(p, e, decide.EffectDeleteCanary) && env.exempt(pinLostBeforeDelete):
 	case env.stale(p) && e.Kind == decide.EffectEvict && env.exempt(lateEviction):
 	case (env.stale(p) || e.Kind == decide.EffectPin && p != env.leader || p.View[kindServices] < l.latePin) && env.exempt(staleOutage):
@@ -131,6 +123,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
 	case decreases && l.unapproved && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
 	case decreases && st.Record.Unmet && (l.confined || len(st.Release.PendingApprovals) > 0) && env.exempt(confinedVersionEnds):
+	case decreases && env.isLeftoverSuperseded(p) && env.exempt(confinedVersionEnds):
 	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
 	default:
 		env.violate("O1", "%s leaves %s of the requests with a pod, it was %s", effectName(e.Kind), percent(after), percent(before))
