@@ -42,15 +42,22 @@ func (d *decider) awaitTakeover() bool {
 
 // widenedGoal returns the goal that the user's Services reach the pods of g too.
 func (o *observation) widenedGoal(g *podGroup) goal {
-	all := selector{}
-	if o.movesThroughBoth() {
-		all.revision = both
+	var services []selector
+
+	for _, b := range o.userServices {
+		switch {
+		case !b.Exists, b.selects(g.Hash):
+		case b.Apart:
+			services = append(services, selector{service: b, fits: g.Hash})
+		case o.movesThroughBoth():
+			services = append(services, selector{service: b, revision: both})
+		default:
+			services = append(services, selector{service: b})
+		}
 	}
 
-	missesPods := func(b *Backend) bool { return b.Exists && !b.selects(g.Hash) }
-
 	return goal{
-		services: selectEach(o.userServices, missesPods, all), awaitsEndpoints: true, followed: []change{userSelectors},
+		services: services, awaitsEndpoints: true, followed: []change{userSelectors},
 		wait: Waiting{Reason: WaitPin, Message: "the Services to select " + o.name(g.Hash)}, why: "no other version has a pod",
 	}
 }
@@ -87,14 +94,15 @@ func (o *observation) onlyRoutedServer() *podGroup {
 
 // mayServeAll reports whether such a canary may be the fallback of the next release, and the user's Services fit it.
 func (o *observation) mayServeAll(g *podGroup) bool {
-	isUnfit := func(b *Backend) bool { return b.Apart && !b.selects(g.Hash) }
-	if slices.ContainsFunc(o.userServices, isUnfit) {
-		return false
+	isSuperseded := g.Revision != o.in.Target.Revision
+	fitsOnlyOne := func(b *Backend) bool { return b.Apart && !b.selects(g.Hash) }
+
+	if isSuperseded && slices.ContainsFunc(o.userServices, fitsOnlyOne) {
+		return false // The Service would forget the ports that users wrote for the newer version.
 	}
 
-	// The gates of the next release are about another version.
-	if g.Revision != o.in.Target.Revision && o.in.Route.Weight == v1alpha1.FullWeight {
-		return true
+	if isSuperseded && o.in.Route.Weight == v1alpha1.FullWeight {
+		return true // The gates of the next release are about another version.
 	}
 
 	hasApprovals := len(o.plan.approvalsFrom(0)) > 0 || len(o.in.Fleet.Approvals) > 0

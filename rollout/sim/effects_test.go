@@ -379,7 +379,7 @@ func (env *environment) performService(p *process, e *decide.Effect) {
 	switch e.Kind {
 	case decide.EffectPin:
 		s.user.pin = hashNamed(e.Revision)
-		s.user.targetPort = env.fit(&s.user, cmp.Or(s.user.pin.template, hashNamed(env.status().Stable.Revision).template, env.running()), env.status())
+		s.user.targetPort = s.user.fit(cmp.Or(s.user.pin.template, hashNamed(env.status().Stable.Revision).template, env.running()))
 		if env.cfg.Switched {
 			s.user.token = p.seq
 		}
@@ -389,7 +389,7 @@ func (env *environment) performService(p *process, e *decide.Effect) {
 		if e.Revision != "" {
 			left = hashNamed(e.Revision).template
 		}
-		s.user.pin, s.user.token, s.user.targetPort = hash{}, 0, env.fit(&s.user, left, env.status())
+		s.user.pin, s.user.token, s.user.targetPort = hash{}, 0, s.user.fit(left)
 		s.user.rv++
 	case decide.EffectEnsureBackend:
 		s.canary.ownerUID = env.target.live().uid

@@ -90,8 +90,6 @@ var (
 	editedToLess           = limit(300, "O1: an edit takes requests from the canary")
 	leakClosed             = limit(550, "O1: callers lose a canary that they met past its gates")
 	switchOfPorts          = limit(7000, "H26, H27: the versions have different ports")
-	portUnknown            = limit(4000, "H22: the port of the stable version is not known")
-	portLostInRestore      = limit(4000, "H22: a restore has lost the stable version's port")
 	portInBypass           = limit(400, "H22: the port does not fit in a roll that was not held")
 	portInPausedRoll       = limit(65, "H22: the port does not fit in a roll that a user has paused midway")
 	scaledInHandover       = limit(65, "I13: the workload was scaled during the handover")
@@ -146,7 +144,6 @@ var (
 
 // These apply only with Replace.
 var (
-	aloneWithoutRollout = limit(0, "E3: the canary has all places when its Rollout is lost")
 	routesOfLostRelease = limit(0, "H8, H12: the data plane lags while the workload or the Rollout is lost")
 	oldPodsTerminate    = limit(0, "H34: the last old pods of a rolling update serve until they terminate")
 	onlyPodMakesRoom    = limit(0, "O1, B1: the only pod makes room for a stable one")
@@ -186,7 +183,6 @@ func replaceLimits() simtest.Limits {
 		callersAfterOutage:        3300,
 		podsMissingAtRest:         2900,
 		commandWaits:              12000,
-		aloneWithoutRollout:       140,
 		routesOfLostRelease:       140,
 		oldPodsTerminate:          2600,
 		onlyPodMakesRoom:          240,

@@ -284,7 +284,7 @@ func (env *environment) beforeWrite(p *process, e *decide.Effect) {
 	case decide.EffectAttachCanary, decide.EffectDetachCanary, decide.EffectScaleStable, decide.EffectBeginUpdate:
 		env.checkReplaceWrite(p, e)
 	case decide.EffectKeepCanary:
-		env.checkKept(p, e)
+		env.checkKept(e)
 	case decide.EffectUnpause:
 		env.checkUnpause(p)
 	case decide.EffectBeginHandOver, decide.EffectAdopt:

@@ -37,8 +37,8 @@ type ledger struct {
 	// true if it started such a template on a scale-up from zero. Both are cleared when it is held and
 	// runs only the stable version.
 	bypassed, displaced bool
-	// rolled is the last canary whose rolling update Weir has begun, and ranAlone the last that had all replicas.
-	rolled, ranAlone hash
+	// rolled is the last canary whose rolling update Weir has begun.
+	rolled hash
 	// cleaned is the stable ReplicaSet, if the Deployment controller has deleted it from the history.
 	cleaned hash
 	// stripped is true if the user's Service lost its pin and may still select the canary. leaked is

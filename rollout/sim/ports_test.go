@@ -30,13 +30,13 @@ func remembered(st *v1alpha1.RolloutStatus) port {
 	return 0
 }
 
-// fit returns the target port that Weir gives s for template t. That is the port of t if the Service is
-// known to have had it, and the user's port otherwise.
-func (env *environment) fit(s *service, t template, st *v1alpha1.RolloutStatus) port {
-	if want := t.port(); s.targetPort != 0 && (want == s.asked || want == s.targetPort || want == remembered(st)) {
-		return want
+// fit returns the target port that Weir gives s for template t. Each template declares its only port.
+func (s *service) fit(t template) port {
+	if s.targetPort == 0 {
+		return s.asked
 	}
-	return s.asked
+
+	return t.port()
 }
 
 // running returns the template of the Deployment's largest ReplicaSet.
@@ -89,18 +89,16 @@ func (p *process) observeUser(in *decide.Input, sv *service, sl *slice) decide.B
 		t := p.env.target.at(p.View[kindTarget])
 		b.Apart = !sv.asked.reaches(stable.template) && sv.asked.reaches(t.template)
 		b.MissesCanary = in.Fresh && canary.template != 0 && !sv.asked.reaches(canary.template) && sv.asked.reaches(t.template)
-		b.Outdated = !sv.pin.selectsAll() && !sv.targetPort.reaches(sv.pin.template) && p.env.fit(sv, sv.pin.template, &in.Rollout.Status) != sv.targetPort
+		b.Outdated = !sv.pin.selectsAll() && !sv.targetPort.reaches(sv.pin.template) && sv.fit(sv.pin.template) != sv.targetPort
 	}
 	return b
 }
 
 // checkReached checks H22: at rest, the user's Service reaches an available pod. The check is waived if
-// the user's manifests are inconsistent, if no pod is available, or if the port changed before Weir
-// recorded the stable version's port. It is also waived during a rolling update that bypassed the hold,
+// the user's manifests are inconsistent, or if no pod is available. It is also waived during a rolling update that bypassed the hold,
 // which never ends if the Deployment is scaled to the current size of its old ReplicaSet.
 func (env *environment) checkReached() {
 	s, all, t := &env.services.live().user, env.sets.live(), env.target.live()
-	known := !env.cfg.PortChanges || remembered(env.status()) == hashNamed(env.status().Stable.Revision).template.port()
 	if env.resting && env.cfg.PortChanges && env.rollout.live().exists && remembered(env.status()) == 0 && env.stage() == v1alpha1.StageIdle && env.leader.decision.Waiting.Reason == decide.WaitNothing {
 		env.violate("H22", "it is not recorded where the user's Service leads")
 	}
@@ -123,8 +121,6 @@ func (env *environment) checkReached() {
 	}
 	switch {
 	case !serves:
-	case !known && env.ledger.restored && env.exempt(portLostInRestore):
-	case !known && env.exempt(portUnknown):
 	case env.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && env.exempt(portInBypass):
 	case (active > 1 || env.stage() == v1alpha1.StageAdopting) && env.leader.decision.Waiting.Reason == decide.WaitPaused && env.exempt(portInPausedRoll):
 	case !env.hasPods(s.pin) && env.isKeptFromUsers() && env.exempt(keptFromUsers):

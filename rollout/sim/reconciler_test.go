@@ -211,7 +211,7 @@ func (p *process) stopManaging(fresh bool) faults.Step {
 		}
 	default:
 		n := env.services.next()
-		if n.user.targetPort = env.fit(&n.user, env.running(), env.status()); !t.paused {
+		if n.user.targetPort = n.user.fit(env.running()); !t.paused {
 			n.user.targetPort = n.user.asked
 		}
 		n.user.pin, n.user.token = hash{}, 0

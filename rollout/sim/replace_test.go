@@ -242,23 +242,10 @@ func (env *environment) checkReplaceWrite(p *process, e *decide.Effect) {
 	}
 }
 
-// noteAlone remembers an attached canary to which scaling has given all replicas.
-func (env *environment) noteAlone() {
-	all := env.sets.live()
-	for i := range all.n {
-		if s := &all.list[i]; s.attached && s.size > 0 && !env.runsOther(s) {
-			env.ledger.ranAlone = s.hash
-		}
-	}
-}
-
 // checkKept checks E3: the workload keeps only a canary that has reached its rolling update.
-func (env *environment) checkKept(p *process, e *decide.Effect) {
+func (env *environment) checkKept(e *decide.Effect) {
 	l, h := &env.ledger, hashNamed(e.Revision)
-	switch {
-	case l.rolled == h, l.bypassed:
-	case p.rollout.Status.Release.Number == 0 && l.ranAlone == h && env.exempt(aloneWithoutRollout):
-	default:
+	if l.rolled != h && !l.bypassed {
 		env.violate("E3", "the workload keeps %s, which has not passed its steps", h)
 	}
 	l.mayRun[h.template] = true

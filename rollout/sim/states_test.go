@@ -55,7 +55,6 @@ func (env *environment) CheckState() {
 	}
 	env.touched = false
 	env.tellBalancer(false)
-	env.noteAlone()
 	env.configurePods()
 	if !env.rollout.live().exists {
 		return

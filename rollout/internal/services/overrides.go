@@ -144,9 +144,7 @@ func (w *Workload) setTargeting(service *corev1.Service, f, written targeting) {
 // listens reports whether a template declares a port, by number or name, as a container port or in a probe.
 func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 	return slices.ContainsFunc(slices.Concat(t.Spec.Containers, t.Spec.InitContainers), func(c corev1.Container) bool {
-		if slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool {
-			return port.Type == intstr.String && p.Name == port.StrVal || port.Type == intstr.Int && p.ContainerPort == port.IntVal
-		}) {
+		if slices.ContainsFunc(c.Ports, func(p corev1.ContainerPort) bool { return isPort(p, port) }) {
 			return true
 		}
 		return slices.ContainsFunc([]*corev1.Probe{c.ReadinessProbe, c.LivenessProbe, c.StartupProbe}, func(p *corev1.Probe) bool {
@@ -160,7 +158,7 @@ func listens(t *corev1.PodTemplateSpec, port intstr.IntOrString) bool {
 //
 // The newest revision normally gets the user's values. The stable revision gets a different port only if
 // the newest template declares the user's port, and the stable template instead declares the Service's
-// previous port. A Service that fits neither template stays unchanged.
+// previous port, or a counterpart if that is unknown. A Service that fits neither template stays unchanged.
 func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 	if revision == v1alpha1.PinBoth {
 		revision = w.Rollout.Status.Stable.Revision // If the Service cannot fit both revisions, stable wins.
@@ -176,7 +174,14 @@ func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 		if listens(of, target) || of != newest && !listens(newest, target) {
 			continue
 		}
-		for _, other := range had[key] {
+
+		candidates := had[key]
+		if revision != w.Rollout.Status.Stable.Revision || len(candidates) == 0 {
+			// Only the ports of stable are recorded, and a new Rollout may have missed those too.
+			candidates = append(candidates, counterparts(target, newest, of)...)
+		}
+
+		for _, other := range candidates {
 			if listens(of, other) {
 				out.ports[key] = other
 				break
@@ -184,6 +189,41 @@ func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 		}
 	}
 	return out
+}
+
+// counterparts returns the container ports of another template that have the role of a port in t: they have its name,
+// or each is the only port of the same container.
+func counterparts(port intstr.IntOrString, t, other *corev1.PodTemplateSpec) []intstr.IntOrString {
+	var found []intstr.IntOrString
+
+	for _, c := range t.Spec.Containers {
+		i := slices.IndexFunc(c.Ports, func(p corev1.ContainerPort) bool { return isPort(p, port) })
+		j := slices.IndexFunc(other.Spec.Containers, func(o corev1.Container) bool { return o.Name == c.Name })
+		if i < 0 || j < 0 {
+			continue
+		}
+
+		others := other.Spec.Containers[j].Ports
+		for _, p := range others {
+			hasSameName := p.Name != "" && p.Name == c.Ports[i].Name
+			isOnlyPort := len(others) == 1 && len(c.Ports) == 1
+
+			if hasSameName || isOnlyPort {
+				found = append(found, intstr.FromInt32(p.ContainerPort))
+			}
+		}
+	}
+
+	return found
+}
+
+// isPort reports whether a target port names a container port.
+func isPort(p corev1.ContainerPort, target intstr.IntOrString) bool {
+	if target.Type == intstr.String {
+		return p.Name == target.StrVal
+	}
+
+	return p.ContainerPort == target.IntVal
 }
 
 // fitSelector adapts a selector to a template if it was written for the other revision. A selector that

@@ -79,6 +79,27 @@ func TestFit(t *testing.T) {
 			stable: probedAt(8081), newest: probedAt(3000), service: serviceTo("3000", nil), remembered: "web:80/TCP=3000",
 			forStable: "app=web 3000", forNewest: "app=web 3000",
 		},
+		"NotRecorded": {
+			reason: "After a restore, only the template says where stable listens.",
+			stable: func(t template) { named(t, "", 8080) }, newest: func(t template) { named(t, "", 9090) },
+			service:   serviceTo("9090", nil),
+			forStable: "app=web 8080", forNewest: "app=web 9090",
+		},
+		"NotRecordedAmongOthers": {
+			reason: "A port of another name has another purpose.",
+			stable: func(t template) { named(t, "metrics", 9102) },
+			newest: func(t template) {
+				t.Spec.Containers[0].Ports = []corev1.ContainerPort{{Name: "metrics", ContainerPort: 9102}, {Name: "http", ContainerPort: 8080}}
+			},
+			service:   serviceTo("8080", nil),
+			forStable: "app=web 8080", forNewest: "app=web 8080",
+		},
+		"DeclarationCorrected": {
+			reason: "Stable has served at the Service's port, whatever it declares.",
+			stable: func(t template) { named(t, "", 80) }, newest: func(t template) { named(t, "", 8080) },
+			service: serviceTo("8080", nil), remembered: "web:80/TCP=8080",
+			forStable: "app=web 8080", forNewest: "app=web 8080",
+		},
 		"TypoFixed": {
 			reason: "A corrected typo does not come back.",
 			stable: probedAt(8080), newest: probedAt(8080), service: serviceTo("8080", nil), remembered: "web:80/TCP=80",
@@ -130,7 +151,7 @@ func TestFit(t *testing.T) {
 					(*change)(template)
 				}
 			}
-			r := rollout(func(r *v1alpha1.Rollout) { r.Status.Traffic.Ports = []string{tc.remembered} })
+			r := rollout(func(r *v1alpha1.Rollout) { r.Status.Traffic.Ports = strings.Fields(tc.remembered) })
 			s := withTemplates(r, &newest, stableHash, &stable)
 			text := func(f targeting) string {
 				target := f.ports["80/TCP"]
