@@ -123,13 +123,8 @@ func AddCanaryServices(expr parser.Expr) {
 	}
 	for _, v := range selectors {
 		for _, m := range v.LabelMatchers {
-			// A proxy's job is its own, and ingress-nginx counts both versions under one Service.
-			isOfCallee := m.Name != "job" && !strings.HasPrefix(v.Name, "nginx_") || !isOfProxy(v)
-			pattern := m.Value
-			if m.Type == labels.MatchEqual {
-				pattern = regexp.QuoteMeta(m.Value)
-			}
-			if serviceLabels.MatchString(m.Name) && isOfCallee && serviceNames.MatchString(m.Value) && !isExclusion(m) {
+			pattern := patternOf(m)
+			if serviceLabels.MatchString(m.Name) && isOfCallee(v, m) && serviceNames.MatchString(m.Value) && !isExclusion(m) {
 				wide, _ := labels.NewMatcher(labels.MatchRegexp, m.Name, pattern+"|"+serviceNames.ReplaceAllString(pattern, "${0}-canary"))
 				*m = *cmp.Or(wide, m) // A name may turn out to be part of a character class.
 			}

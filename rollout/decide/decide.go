@@ -115,6 +115,7 @@ func (d *decider) run() {
 	if d.stage != v1alpha1.StageIdle {
 		d.updateCores()
 	}
+	d.dropAutoscalerProblems()
 	if d.unmanaged && (len(d.in.Problems) == 0 || d.in.Target.Label == v1alpha1.RolloutOff) {
 		d.in.Problems = append([]Problem{{Reason: v1alpha1.ReasonUnsupported, Message: d.unmanagedText()}}, d.in.Problems...)
 	}

@@ -48,6 +48,7 @@
 //	injected.go     broken containers that admission has added
 //	fleet.go        Freezes and classes, with slot.go and classapprovals.go
 //	source.go       waits for a MetricSource that is down
+//	autoscalers.go  no weight while an autoscaler measures only the stable Service
 //	config.go       waits for versioned ConfigMaps
 //	replace.go      capacity.type Replace, with replicaset_replace*.go
 //	strategy.go     the interface through which these files manage pods

@@ -58,6 +58,8 @@ func (o *observation) interruption() *interruption {
 		return &interruption{isLoss: true, event: lowered(o.byKind(goesToStable, "The step is interrupted") + " because " + lost)}
 	case problem != nil && hasWeight && o.stableAvailable > 0:
 		return &interruption{event: lowered(goesToStable + " because of a problem with the routes: " + problem.Message)}
+	case o.autoscalerProblem() != nil && hasWeight:
+		return &interruption{event: lowered(goesToStable + " because " + o.autoscalerProblem().Message)}
 	case o.hasTooFewReplicas() && !o.st.Record.Asleep:
 		return &interruption{isAsleep: true}
 	}

@@ -219,6 +219,8 @@ type Problem struct {
 	Field string
 	// Message names the error, the offending value and the remedy.
 	Message string
+	// IsOfAutoscaler is true if an autoscaler does not measure the canary. That stops only the steps of a release.
+	IsOfAutoscaler bool
 }
 
 // Decision is a status update and the effects to perform after it.

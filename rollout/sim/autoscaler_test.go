@@ -2,10 +2,12 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/faults"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
@@ -74,4 +76,87 @@ func runAutoscaled(seed uint64, trace bool) *environment {
 		env.leader.Wake()
 	}
 	return env
+}
+
+// TestNarrowQuerySchedules runs schedules with routes while an autoscaler's query comes to miss the canary, and is fixed.
+func TestNarrowQuerySchedules(t *testing.T) {
+	configs(narrowQueryConfig).check(t, 2000, 3, replaceLimits())
+}
+
+func narrowQueryConfig(rng *rand.Rand) Config {
+	draw := []configs{randomConfig, randomConfig, replaceConfig}[rng.IntN(3)]
+	c := draw(rng)
+	for c.Routes == 0 {
+		c = draw(rng)
+	}
+
+	c.QueryEdits = []int{5, 15}[rng.IntN(2)]
+
+	return c
+}
+
+// setQuery makes the autoscaler's query select the stable Service alone, or both. Weir does not watch autoscalers.
+func (env *environment) setQuery(isNarrow bool) {
+	env.hasNarrowQuery = isNarrow
+	env.log("user: the autoscaler measures only the stable Service: %t", isNarrow)
+}
+
+// observeAutoscaler adds the problem of a narrow query to the input of a live read.
+func (p *process) observeAutoscaler(in *decide.Input) {
+	if in.Fresh && p.env.hasNarrowQuery {
+		in.Problems = append(in.Problems, decide.Problem{
+			Reason: v1alpha1.ReasonHeld, Field: "spec.steps", Message: "the autoscaler measures only the stable Service", IsOfAutoscaler: true,
+		})
+	}
+}
+
+// checkMeasured checks NoWeightForUnmeasuredCanary for a decision.
+func (env *environment) checkMeasured(in *decide.Input, d *decide.Decision) {
+	isNarrow := slices.ContainsFunc(in.Problems, func(p decide.Problem) bool { return p.IsOfAutoscaler })
+	raises := slices.ContainsFunc(d.Effects, func(e decide.Effect) bool { return e.Kind == decide.EffectSetWeight && e.Raise && e.Weight > 0 })
+	if !isNarrow || !raises {
+		return
+	}
+
+	st := statusAfter(in, d)
+	stableServes := slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == st.Stable.Revision && min(s.Size, s.Available) > 0 })
+	isUrgent := st.Release.IsRevert() || st.Release.StableFailing != "" || env.wasRequested(v1alpha1.ActionPromote, st)
+	if stageOf(st) == v1alpha1.StageProgressing && stableServes && st.Record.StandIn == "" && !isUrgent {
+		env.violate("NoWeightForUnmeasuredCanary", "release %d gets weight that the autoscaler does not see", st.Release.Number)
+	}
+}
+
+// checkMeasuredAtRest checks NoWeightForUnmeasuredCanary for a release that waits for the query.
+func (env *environment) checkMeasuredAtRest() {
+	st, routes := env.status(), env.routes.live()
+	if !env.waitsForQuery(env.leader.decision.Waiting.Reason) || st.Stable.AvailableReplicas == 0 {
+		return
+	}
+
+	for i := range routes.n {
+		if weight := routes.list[i].weight; weight > 0 {
+			env.violate("NoWeightForUnmeasuredCanary", "release %d rests at weight %d", st.Release.Number, weight)
+		}
+	}
+}
+
+// queryWait is since when the leader has waited for a wider query, and the number of writes until then.
+type queryWait struct {
+	since  time.Time
+	writes int
+}
+
+// onlyPollsQuery reports whether the leader has waited for a narrow query for so long that no other timer is left.
+func (env *environment) onlyPollsQuery() bool {
+	if !env.waitsForQuery(env.leader.decision.Waiting.Reason) || env.ledger.writes != env.queryWait.writes {
+		env.queryWait.since, env.queryWait.writes = env.Now, env.ledger.writes
+	}
+
+	return env.Now.Sub(env.queryWait.since) > 20*time.Minute
+}
+
+// waitsForQuery reports whether a narrow query justifies a wait at rest.
+func (env *environment) waitsForQuery(reason decide.WaitReason) bool {
+	st := env.status()
+	return reason == decide.WaitProblem && env.hasNarrowQuery && stageOf(st) == v1alpha1.StageProgressing && !st.Release.IsRevert()
 }

@@ -31,6 +31,10 @@ type Config struct {
 	Fleet int
 	// SourceOutages is how many of 100 faults concern an outage of the MetricSource.
 	SourceOutages int
+	// QueryEdits is how many of 100 faults edit the query of an autoscaler.
+	QueryEdits int
+	// Drains is true if a copy of the pods is drained in each state.
+	Drains bool
 	// Removals is how many of 100 faults delete, rename, uninstall or install the workload.
 	Removals int
 	// Orderly leaves the pushes of other versions to a chain.

@@ -109,6 +109,9 @@
 //	DegradedUntilServed            W  once a release has shown that stable fails, the Rollout is Degraded while users get it
 //	NoVersionStartsBlind           W  while the MetricSource is down and stable serves, no new version may get its first requests unless a user insists
 //	UrgentVersionsNeedNoSource     W  no revert, no restart and no version of a service that is down waits for the MetricSource
+//	NoWeightForUnmeasuredCanary    W  no ordinary step raises the weight, or rests with any, while an autoscaler measures only the stable Service
+//	DrainsTakeNoMore               S  whatever the budget, a drain has no more pods down than between releases
+//	DrainsFinish                   S  a drain that finishes between releases does so in one, also while Weir is down
 //	NoWriteOverloadsPods           W  no write gives a pod over twice its usual or former requests, except to take them from a version that has to go
 //
 // Package chain has the invariants N1 to N7 of spec.releaseAfter.

@@ -338,6 +338,9 @@ type environment struct {
 	removal  removal
 	// sourceDownSince is zero while the MetricSource answers.
 	sourceDownSince time.Time
+	// hasNarrowQuery is true while an autoscaler measures only the stable Service.
+	hasNarrowQuery bool
+	queryWait      queryWait
 	// member is nil unless the Rollout is part of a chain.
 	member *chain.Member
 	// touched is true if an object has changed since the last CheckState.

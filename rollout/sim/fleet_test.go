@@ -203,6 +203,7 @@ func (p *process) observeFleet(in *decide.Input) {
 		f.Limit, f.IsFull, f.Approvals = c.Spec.Policy.MaxConcurrentReleases, p.policy.full, c.Spec.Policy.Approvals
 	}
 	p.observeSource(in)
+	p.observeAutoscaler(in)
 }
 
 // decideWithSlot calls the core. If the release lacks only a slot and one is free, it calls it again.

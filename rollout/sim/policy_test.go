@@ -117,6 +117,7 @@ func (env *environment) checkPolicyDecision(p *process, in *decide.Input, d *dec
 	}
 	env.checkStopped(p, in, d)
 	env.checkFirstPods(p, in, d)
+	env.checkMeasured(in, d)
 	st := statusAfter(in, d)
 	for i := range d.Effects {
 		e := &d.Effects[i]

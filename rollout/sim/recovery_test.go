@@ -64,6 +64,9 @@ func (env *environment) NextTime() time.Time {
 	if env.leader.WakeAt.IsZero() || !at.After(env.Now) || env.leader.decision.Waiting.Reason == decide.WaitProblem && env.target.live().uid == 0 {
 		at = time.Time{}
 	}
+	if env.onlyPollsQuery() {
+		at = time.Time{}
+	}
 	at = env.skipPolls(at)
 	if change := env.nextSightChange(); !change.IsZero() && (at.IsZero() || change.Before(at)) {
 		at = change
@@ -120,6 +123,7 @@ func (env *environment) CheckRest() {
 	env.checkLoadAtRest()
 	env.checkHarmAtRest()
 	env.checkSightAtRest()
+	env.checkMeasuredAtRest()
 	env.checkConfig()
 	env.checkContent()
 	env.checkReason()
@@ -188,6 +192,7 @@ func (env *environment) checkReason() {
 		ok = stageOf(st) == v1alpha1.StageAdopting && env.short()
 	default:
 	}
+	ok = ok || env.waitsForQuery(reason)
 	if !ok && !env.waitsForSight(reason) && !env.waitsForPolicy(reason) && !env.configFault.Explains(reason) {
 		env.violate("L1", "rests in %s with reason %q: %s", stageOf(st), reason, env.leader.decision.Waiting.Message)
 	}

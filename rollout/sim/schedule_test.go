@@ -161,6 +161,8 @@ func (env *environment) disturb() bool {
 		env.disturbFleet()
 	case often(env.cfg.SourceOutages):
 		env.disturbSource()
+	case often(env.cfg.QueryEdits):
+		env.setQuery(!env.hasNarrowQuery)
 	case often(env.cfg.Autoscaler):
 		env.autoscale()
 	case often(freq.kubelet):

@@ -77,6 +77,7 @@ func (s *script) Run(words []string) error {
 	maps.Copy(commands, s.env.fleetCommands())
 	maps.Copy(commands, s.env.removalCommands())
 	maps.Copy(commands, s.env.sourceCommands())
+	commands["query"] = func(arg func(int) string) { s.env.setQuery(arg(0) == "narrow") }
 	if run, ok := commands[name]; ok {
 		run(arg)
 		s.env.CheckState()

@@ -69,6 +69,7 @@ func (env *environment) CheckState() {
 	env.expire(st)
 	env.checkStable(st, stage)
 	env.checkReached()
+	env.checkDrains(st)
 	if env.cfg.Switched {
 		env.checkSwitched(st, canary, c)
 	}

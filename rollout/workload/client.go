@@ -44,6 +44,8 @@ type Client struct {
 	digests *template.Digests
 	// known caches the neighbors of each namespace.
 	known *lru.Cache
+	// scalers stores the autoscalers of each Deployment, by UID.
+	scalers *lru.Cache
 	// resumed stores when a Deployment was first seen resumed, by UID and generation.
 	resumed *lru.Cache
 	// stableChecks stores the last check of the stable pods, by Rollout UID.
@@ -76,6 +78,7 @@ func New(cached, live client.Reader, writer client.Client) *Client {
 		fence:        fence.Client{Live: live, Writer: writer},
 		digests:      template.NewDigests(live),
 		known:        lru.New(maxNamespaces),
+		scalers:      lru.New(maxWritten),
 		resumed:      lru.New(template.MaxDigests),
 		stableChecks: lru.New(maxWritten),
 		missed:       lru.New(maxWritten),

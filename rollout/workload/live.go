@@ -61,7 +61,12 @@ func (c *Client) observeLive(ctx context.Context, rollout *v1alpha1.Rollout, beh
 		facts.Problems, err = c.problems(ctx, s, ofServices)
 		return err
 	})
-	facts.ReadErr, facts.LacksPodFacts = cmp.Or(servicesErr, podsErr, jobsErr, problemsErr), podsErr != nil
+	scalersErr := optional.Read(ctx, func(ctx context.Context) error {
+		ofScalers, err := c.autoscalerProblems(ctx, s, facts.Backends)
+		facts.Problems = append(facts.Problems, ofScalers...)
+		return err
+	})
+	facts.ReadErr, facts.LacksPodFacts = cmp.Or(servicesErr, podsErr, jobsErr, problemsErr, scalersErr), podsErr != nil
 	return facts, nil
 }
 

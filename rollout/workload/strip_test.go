@@ -73,6 +73,7 @@ func TestStripReplicaSet(t *testing.T) {
 	want := canarySet(2)
 	want.TypeMeta = metav1.TypeMeta{}
 	want.Annotations[template.DigestAnnotation] = digest
+	want.Annotations["weir.dev/pod-labels"] = "app=web,pod-template-hash=" + want.Labels[HashLabel]
 	want.Spec = appsv1.ReplicaSetSpec{Replicas: want.Spec.Replicas}
 	want.Status.ReadyReplicas = 0
 	got, err := template.StripReplicaSet(full)

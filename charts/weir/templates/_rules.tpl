@@ -85,6 +85,13 @@ admission configuration, and no direct creation of pods.
   resources: [configmaps]
   verbs: [get, list, watch, create, delete]
 {{- end }}
+# The controller keeps the extra pods of a release out of a budget's count.
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets]
+  verbs: [list, watch]
+- apiGroups: [policy]
+  resources: [poddisruptionbudgets/status]
+  verbs: [patch]
 # The controller reads these to report obstacles and risks to a release.
 - apiGroups: [""]
   resources: [persistentvolumeclaims]
@@ -92,11 +99,11 @@ admission configuration, and no direct creation of pods.
 - apiGroups: [""]
   resources: [resourcequotas]
   verbs: [list]
-- apiGroups: [policy]
-  resources: [poddisruptionbudgets]
-  verbs: [list]
 - apiGroups: [autoscaling]
   resources: [horizontalpodautoscalers]
+  verbs: [list]
+- apiGroups: [keda.sh]
+  resources: [scaledobjects]
   verbs: [list]
 - apiGroups: [autoscaling.k8s.io]
   resources: [verticalpodautoscalers]

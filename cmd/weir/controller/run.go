@@ -260,6 +260,9 @@ func setUp(ctx context.Context, mgr manager.Manager, unlabeled cache.Cache, coun
 	if err := addCassandra(ctx, mgr, counts, evidence, regions, self, options); err != nil {
 		return err
 	}
+	if err := addBudgets(ctx, mgr, self, options); err != nil {
+		return err
+	}
 	pruner := approvalPruner{client: mgr.GetClient(), live: mgr.GetAPIReader(), retention: options.ApprovalRetention}
 	return errors.Join(enableConfigMaps(mgr, direct, reconciler, call, options), mgr.Add(watcher), mgr.Add(pruner), mgr.Add(runner), mgr.Add(newSweeper(mgr, routes.Kinds(), options)), evidence.addStatuses(mgr))
 }

@@ -72,6 +72,8 @@ func unused() map[audit.Right]string {
 		"get weir.dev/remoteclusters":                    ring,
 		"update weir.dev/remoteclusters/status":          ring,
 		"list control.k8ssandra.io/cassandratasks":       ring,
+		"list keda.sh/scaledobjects":                     "used if the cluster serves that kind: suites/capacity does so with these roles",
+		"patch policy/poddisruptionbudgets/status":       "used if a release loosens a budget: suites/capacity has some, with these roles",
 		"get nodes":            ring,
 		"create pods/eviction": "used in a restart: suites/outages does one with these roles",
 	}
@@ -118,6 +120,7 @@ func occasional() map[audit.Right]string {
 		"list weir.dev/clusteranalysistemplates": informer,
 		"list weir.dev/rolloutclasses":           informer,
 		"list weir.dev/freezes":                  informer,
+		"list policy/poddisruptionbudgets":       informer,
 		"list namespaces":                        informer,
 		"list weir.dev/metricsources":            informer,
 		"get namespaces":                         "read if the cache does not have a Namespace yet",

@@ -161,8 +161,7 @@ func apply(ctx context.Context, f *framework.Fixture, style, manifests string) e
 	return err
 }
 
-// TestIntegerPDBAndDrain checks that no request fails during a drain. An integer PodDisruptionBudget
-// counts canary pods, so the drain may evict stable pods.
+// TestIntegerPDBAndDrain checks that no request fails while a drain evicts all stable pods during a step.
 func TestIntegerPDBAndDrain(t *testing.T) {
 	t.Parallel()
 	f := open(t, "drain", framework.ShopOptions{}, v1alpha1.RolloutSpec{Steps: waiting(50)})

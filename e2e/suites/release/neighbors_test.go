@@ -1,61 +1,16 @@
 package release
 
 import (
-	"context"
 	"regexp"
 	"testing"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 )
-
-// TestBudgetWithFullCanary checks that the release warns if a percentage PodDisruptionBudget lets a
-// drain evict all stable pods. The recommended budget must allow only one eviction.
-func TestBudgetWithFullCanary(t *testing.T) {
-	t.Parallel()
-	f := environment.NewFixture(t, "budget")
-	f.Deploy(framework.ShopOptions{Replicas: 2})
-	steps := waiting(1)
-	steps[0].Replicas = new(intstr.FromString("100%"))
-	f.Manage(v1alpha1.RolloutSpec{Traffic: framework.RouteRefs(), Steps: steps})
-	budget := &policyv1.PodDisruptionBudget{
-		ObjectMeta: f.Meta(framework.Name),
-		Spec:       policyv1.PodDisruptionBudgetSpec{MinAvailable: new(intstr.FromString("50%")), Selector: &metav1.LabelSelector{MatchLabels: framework.Labels()}},
-	}
-	allows := func(want int32) {
-		t.Helper()
-		f.Eventually("the budget to count both versions", func(ctx context.Context) error {
-			if err := f.Admin.Get(ctx, f.Key(framework.Name), budget); err != nil {
-				return err
-			}
-			s := &budget.Status
-			return framework.Expect(s.ObservedGeneration == budget.Generation && s.CurrentHealthy == 4 && s.DisruptionsAllowed == want, "its status is %+v", s)
-		})
-	}
-	f.Create(budget)
-	f.Push("v2", nil)
-	r := f.Await("the first step", framework.AtStep(0))
-	allows(2)
-	f.AwaitEvent("LessSafe", "has spec.minAvailable 50% and counts the canary's pods")
-
-	f.Must(framework.Edit(t.Context(), f.Admin, budget, func(b *policyv1.PodDisruptionBudget) {
-		b.Spec.MinAvailable, b.Spec.MaxUnavailable = nil, new(intstr.FromInt32(1))
-	}))
-	allows(1)
-	f.MustKubectl(framework.Admin, "", "create", "quota", "no-replacement", "--hard=pods=0")
-	pods := f.PodsOf(r.Status.Stable.Revision)
-	f.Must(f.Admin.SubResource("eviction").Create(t.Context(), &pods[0], &policyv1.Eviction{}))
-	if err := f.Admin.SubResource("eviction").Create(t.Context(), &pods[1], &policyv1.Eviction{}); !apierrors.IsTooManyRequests(err) {
-		t.Errorf("the eviction of the last stable pod: got %v, want a refusal", err)
-	}
-}
 
 // TestCanaryReplicaSet checks that the canary ReplicaSet has a name that agents can parse, the user's
 // labels for policies, and a description of the change.

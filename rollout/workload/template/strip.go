@@ -5,6 +5,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -14,6 +15,9 @@ import (
 
 // DigestAnnotation replaces the pod template in cached objects. It is never written to the API server.
 const DigestAnnotation = "weir.dev/template-digest"
+
+// podLabelsAnnotation has the labels of the pod template in a cached ReplicaSet. It is never written either.
+const podLabelsAnnotation = "weir.dev/pod-labels"
 
 // kept lists the Deployment fields that the cache keeps.
 var kept = map[string][]string{
@@ -96,7 +100,14 @@ func StripReplicaSet(rs *appsv1.ReplicaSet) (*appsv1.ReplicaSet, error) {
 		},
 	}
 	StripMetadata(slim, rs, digest)
+	slim.Annotations[podLabelsAnnotation] = labels.Set(rs.Spec.Template.Labels).String()
 	return slim, nil
+}
+
+// PodLabels returns the labels of the pods of a ReplicaSet that [StripReplicaSet] has stripped.
+func PodLabels(rs *appsv1.ReplicaSet) labels.Set {
+	set, _ := labels.ConvertSelectorToLabelsMap(rs.Annotations[podLabelsAnnotation]) // The API server has validated them.
+	return set
 }
 
 // knownDigests caches the results of knownDigest, because every pod change updates a ReplicaSet without

@@ -77,7 +77,7 @@ func (c *Cluster) Preflight(ctx context.Context, reader client.Reader, r *v1alph
 	})
 	o.PoliciesErr = cannotTell(keepsPolicies, cmp.Or(policies.err, o.Unread.Policies.First()))
 	// The commands say themselves that they may not read classes and sources.
-	o.OthersErr = cannotTell("whether a release would start", o.Unread.Others.First("RolloutClass", "Namespace", "MetricSource", "TargetGroupBinding"))
+	o.OthersErr = cannotTell("whether a release would start", o.Unread.Others.First("RolloutClass", "Namespace", "MetricSource", "TargetGroupBinding", "HorizontalPodAutoscaler", "ScaledObject"))
 	o.Err = cmp.Or(o.Err, checksErr)
 	unread := o.Unread.Routes
 	o.IsPartial = len(o.Warnings) > 0 && cmp.Or(unread["Gateway"], unread["GatewayClass"]) != nil

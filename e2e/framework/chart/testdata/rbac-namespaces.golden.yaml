@@ -385,6 +385,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets/status
+  verbs:
+  - patch
+- apiGroups:
   - ""
   resources:
   - persistentvolumeclaims
@@ -397,15 +410,15 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - policy
-  resources:
-  - poddisruptionbudgets
-  verbs:
-  - list
-- apiGroups:
   - autoscaling
   resources:
   - horizontalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
+  - keda.sh
+  resources:
+  - scaledobjects
   verbs:
   - list
 - apiGroups:
@@ -758,6 +771,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets/status
+  verbs:
+  - patch
+- apiGroups:
   - ""
   resources:
   - persistentvolumeclaims
@@ -770,15 +796,15 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - policy
-  resources:
-  - poddisruptionbudgets
-  verbs:
-  - list
-- apiGroups:
   - autoscaling
   resources:
   - horizontalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
+  - keda.sh
+  resources:
+  - scaledobjects
   verbs:
   - list
 - apiGroups:

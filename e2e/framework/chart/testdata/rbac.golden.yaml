@@ -185,6 +185,19 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets
+  verbs:
+  - list
+  - watch
+- apiGroups:
+  - policy
+  resources:
+  - poddisruptionbudgets/status
+  verbs:
+  - patch
+- apiGroups:
   - ""
   resources:
   - persistentvolumeclaims
@@ -197,15 +210,15 @@ rules:
   verbs:
   - list
 - apiGroups:
-  - policy
-  resources:
-  - poddisruptionbudgets
-  verbs:
-  - list
-- apiGroups:
   - autoscaling
   resources:
   - horizontalpodautoscalers
+  verbs:
+  - list
+- apiGroups:
+  - keda.sh
+  resources:
+  - scaledobjects
   verbs:
   - list
 - apiGroups:
