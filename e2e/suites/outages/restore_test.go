@@ -13,6 +13,8 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
+	"github.com/weir-dev/weir/e2e/sandbox/load"
+	"github.com/weir-dev/weir/rollout/decide"
 )
 
 // TestRestore restores a namespace from a backup, as Velero does: kind by kind, without status and
@@ -58,6 +60,51 @@ func TestRestore(t *testing.T) {
 				}
 				return framework.Expect(others == r.Status.Canary.Replicas, "v2 has %d pods", others)
 			})
+		})
+	}
+}
+
+// TestLeftoverServesAlone takes the status, as a restore does, while only the canary has pods. When the time for a
+// restore is over, the canary gets all traffic, or keeps its share if it needs an approval.
+func TestLeftoverServesAlone(t *testing.T) {
+	t.Parallel()
+
+	gated := framework.Hold(50, "0s")
+	gated.Gates.Approvals = []v1alpha1.ApprovalGate{{Name: "sre"}}
+
+	for name, tc := range map[string]struct {
+		step  v1alpha1.Step
+		state framework.Condition
+		share float64
+	}{
+		"gated":   {gated, func(r *v1alpha1.Rollout) bool { return r.Status.Wait.Reason == v1alpha1.WaitStable }, 0.5},
+		"ungated": {framework.HeldSteps(50)[0], framework.AtStep(0), 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+
+			f := loseStablePods(t, "leftover-"+name, gated, 0)
+			pods := f.PodsOf(f.Await("the first step", framework.AtStep(0)).Status.Canary.Revision)
+
+			f.MustKubectl(framework.Admin, "", "patch", "rollouts.weir.dev", framework.Name,
+				"--subresource=status", "--type=json", "-p", `[{"op": "remove", "path": "/status"}]`)
+			f.Await("the wait for stable pods", func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == 0 && r.Status.Stable.Revision != "" })
+			f.Must(f.EditRollout(t.Context(), func(r *v1alpha1.Rollout) { r.Spec.Steps[0] = tc.step }))
+
+			f.Timeout = decide.RestoreTime + time.Minute
+			f.Await("the end of the time for a restore", tc.state)
+
+			from, to := f.Sample(2 * propagation)
+			requests := f.Log(framework.ViaGateway).DueBetween(from, to)
+			least, most := load.ShareBounds(tc.share, requests.Total(), framework.Deviations)
+
+			if share := float64(requests.Of("v2").Total()) / float64(requests.Total()); share < least || share > most {
+				t.Errorf("v2 answers %.2f of the requests, want %.2f to %.2f", share, least, most)
+			}
+
+			for i := range pods {
+				f.Get(pods[i].Name, &corev1.Pod{})
+			}
 		})
 	}
 }
