@@ -28,36 +28,24 @@ func (d *decider) awaitTakeover() bool {
 	switch {
 	case g == nil:
 		return true
-	case d.mayServeAll(g):
-		return d.ensure(d.widenedGoal(g)) // Then lastServer keeps it, and it is the fallback of the next release.
-	case g.Revision != d.in.Target.Revision:
-		return true // A push has superseded it. It would lose its share in a release too.
+	case d.mayServeAll():
+		return d.ensure(d.takenOverGoal(g)) // Then lastServer keeps it, and it is the fallback of the next release.
+	case g.Revision != d.in.Target.Revision, d.deleting:
+		return true // A push or a deletion would end its share in a release too.
 	default:
 		// A release would begin by taking the share, and only an approval could give it back.
 		d.ensureFinalizer()
 
-		return d.awaitAs(d.stableWait(g.Hash, d.stableRemedy()+", or push a fix"))
+		return d.awaitAs(d.stableWait(g.Hash, d.stableRemedy()+", or push a fix, which ends that share"))
 	}
 }
 
-// widenedGoal returns the goal that the user's Services reach the pods of g too.
-func (o *observation) widenedGoal(g *podGroup) goal {
-	var services []selector
-
-	for _, b := range o.userServices {
-		switch {
-		case !b.Exists, b.selects(g.Hash):
-		case b.Apart:
-			services = append(services, selector{service: b, fits: g.Hash})
-		case o.movesThroughBoth():
-			services = append(services, selector{service: b, revision: both})
-		default:
-			services = append(services, selector{service: b})
-		}
-	}
+// takenOverGoal returns the goal that the user's Services reach the pods of g.
+func (o *observation) takenOverGoal(g *podGroup) goal {
+	missesPods := func(b *Backend) bool { return b.Exists && !b.selects(g.Hash) }
 
 	return goal{
-		services: services, awaitsEndpoints: true, followed: []change{userSelectors},
+		services: selectEach(o.userServices, missesPods, selector{revision: g.Hash}), awaitsEndpoints: true, followed: []change{userSelectors},
 		wait: Waiting{Reason: WaitPin, Message: "the Services to select " + o.name(g.Hash)}, why: "no other version has a pod",
 	}
 }
@@ -92,17 +80,10 @@ func (o *observation) onlyRoutedServer() *podGroup {
 	})
 }
 
-// mayServeAll reports whether such a canary may be the fallback of the next release, and the user's Services fit it.
-func (o *observation) mayServeAll(g *podGroup) bool {
-	isSuperseded := g.Revision != o.in.Target.Revision
-	fitsOnlyOne := func(b *Backend) bool { return b.Apart && !b.selects(g.Hash) }
-
-	if isSuperseded && slices.ContainsFunc(o.userServices, fitsOnlyOne) {
-		return false // The Service would forget the ports that users wrote for the newer version.
-	}
-
-	if isSuperseded && o.in.Route.Weight == v1alpha1.FullWeight {
-		return true // The gates of the next release are about another version.
+// mayServeAll reports whether such a canary has all traffic, or would get it in an outage without an approval.
+func (o *observation) mayServeAll() bool {
+	if o.in.Route.Weight == v1alpha1.FullWeight {
+		return true
 	}
 
 	hasApprovals := len(o.plan.approvalsFrom(0)) > 0 || len(o.in.Fleet.Approvals) > 0

@@ -340,7 +340,8 @@ func (d *draft) finishSteps() {
 	full := d.canary != nil && d.canary.Size == d.in.Target.Replicas && !d.isSharingReplicas()
 	hasAllTraffic := !d.shielded || d.st.Record.DesiredWeight == v1alpha1.FullWeight
 	isInUse := d.beforeAdoption() == nil || d.hasCome(d.allPodsAt(d.st.Canary.Revision))
-	if isSettled := d.observed && d.unfinished == "" && isInUse; full && hasAllTraffic && isSettled {
+	isSettled := d.observed && d.unfinished == "" && isInUse
+	if full && hasAllTraffic && isSettled && !d.wouldResumeIncident() {
 		d.event(EventNormal, "Promoting", "HandOver", d.releaseTitle()+" has passed its last step")
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 		return
@@ -388,9 +389,13 @@ func (d *decider) adoptWhenFull() {
 	if !d.ensurePods() {
 		return
 	}
-	if !d.observed || d.unfinished != "" {
+
+	switch {
+	case d.wouldResumeIncident():
+		d.awaitOwnTemplate()
+	case !d.observed, d.unfinished != "":
 		d.await(WaitWorkload, cmp.Or(d.unfinished, awaitsObservation))
-	} else if d.ensureFenced() && d.ensure(goal{followed: d.beforeAdoption()}) {
+	case d.ensureFenced() && d.ensure(goal{followed: d.beforeAdoption()}):
 		d.enterAtFullWeight(v1alpha1.StageAdopting)
 	}
 }

@@ -23,7 +23,7 @@ func (o *observation) queued() string {
 		return ""
 	case t.Revision == st.Stable.Revision && !o.wouldResumeIncident():
 		return ""
-	case o.endsIncident():
+	case o.endsIncident(), o.wouldResumeIncident():
 		return t.Revision
 	case o.in.Rollout.Spec.OnNewVersion == v1alpha1.NewVersionQueue, adopting && t.Revision == st.Release.QueuedRevision, !o.handedOver && o.whyNotBegin() != "":
 		return t.Revision

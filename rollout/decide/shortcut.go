@@ -210,17 +210,6 @@ func (p plan) endsIncident(st *v1alpha1.RolloutStatus, analysis *v1alpha1.Analys
 	return shortcutOf(&st.Release, analysis) != shortcutNone && AllowedWeight(st) == v1alpha1.FullWeight
 }
 
-// wouldResumeIncident reports whether the template names the stable version again, which is known to fail, while a
-// revert serves all users. An outdated sync does that after 'undo'. Without such proof, the push may just as well
-// correct a bad revert, and counts at once.
-func (o *observation) wouldResumeIncident() bool {
-	if !o.st.Release.IsRevert() || !o.endsIncident() {
-		return false
-	}
-
-	return o.stableFailure() != "" && o.isServedByCanary() && o.templateKind() == versionStable
-}
-
 // followPredecessor records that the release goes back, if it follows the revert of a predecessor.
 func (d *draft) followPredecessor() {
 	// A pruned status would lose the field, and the event would repeat.

@@ -274,9 +274,9 @@ const (
 
 	// EffectPin pins the user's Service Name to Revision, with that revision's labels and ports.
 	// Requires one of: the workload has no other active ReplicaSet; Revision has available pods in the
-	// Adopting stage; Revision is the fallback. With the Service provider it always writes the token,
-	// and Revision may be v1alpha1.PinBoth; moving there or staying in place has no precondition. With
-	// Raise it requires that the canary has exactly Size pods, all available.
+	// Adopting stage; Revision is the fallback, or serves alone before the first release. With the Service
+	// provider it always writes the token, and Revision may be v1alpha1.PinBoth; moving there or staying in
+	// place has no precondition. With Raise it requires that the canary has exactly Size pods, all available.
 	EffectPin EffectKind = "Pin"
 	// EffectUnpin unpins the user's Service Name, which only adds endpoints. Revision is set for an
 	// incompatible Service, which is left with that revision's labels and ports.

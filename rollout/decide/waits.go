@@ -123,14 +123,6 @@ func (o *observation) suspension() Waiting {
 		return Waiting{Reason: WaitProblem, Message: o.in.Problems[0].Message}
 	case o.in.Rollout.Spec.Paused:
 		return Waiting{Reason: WaitPaused, Message: "spec.paused to be false", Summary: "The Rollout is paused"}
-	case o.wouldResumeIncident():
-		// A Deployment adopts no pods while its old ones have the template.
-		return Waiting{
-			Reason: WaitTemplate, Message: "its template to be pushed again, because the Deployment has that of the failing stable version",
-			Summary: "The version that fails was pushed again", Cause: o.stableFailure(),
-			Remedy: "Push " + o.name(o.st.Canary.Revision) + " again, in Git too. To return to the stable version anyway, run " +
-				words.Command("abort", o.reference()),
-		}
 	case o.rolls && o.queued() != "":
 		return Waiting{
 			Reason: WaitTemplate, Message: "its template to be pushed again, because capacity.type Replace cannot go on with a newer one",

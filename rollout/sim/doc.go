@@ -98,7 +98,8 @@
 //	EndedVersionGainsNoTraffic     W  a version that an approval or onStableDown has kept to its weight, or that had none, gets no more after its release
 //	EveryServiceCounts             W  in transcripts, a Service that lags delays a write beside another Service as it does alone
 //	FailedVersionHasNoTraffic      S  at rest, a rolled-back version gets no request while stable has all its pods
-//	RevertedVersionGainsNoTraffic  W  no release goes on once the template has the stable version, whatever its labels and restart marks
+//	RevertedVersionGainsNoTraffic  W  no release goes on once the template has the stable version, whatever its labels and restart marks,
+//	                                  unless it is the revert of that version, which has been shown to fail
 //	NoCanaryStaysOverloaded        S  at rest, no pod of a release has over twice its usual requests while stable has all its pods
 //	NoPromotionWithoutUsers        W  a version gets all traffic after a smaller share, or is promoted, only once it has served users
 //	NoStepEndsUnseen               W  a step with traffic ends only while the analysis has samples of the canary

@@ -91,6 +91,11 @@ func (env *environment) isFailing(revision string) bool {
 	return env.incident.failing != 0 && env.incident.failing == env.versionOf(revision)
 }
 
+// revertsFailure reports whether a release is the revert of a stable version that has been shown to fail.
+func (env *environment) revertsFailure(st *v1alpha1.RolloutStatus) bool {
+	return st.Release.IsRevert() && env.incident.hasFailed[env.versionOf(st.Stable.Revision)]
+}
+
 // maySkipSoak reports whether a release is a revert, which checkGoesBack has checked, or a proven fix.
 func (env *environment) maySkipSoak(st *v1alpha1.RolloutStatus) bool {
 	return st.Release.IsRevert() || env.isProvenFix(st)

@@ -120,7 +120,7 @@ func (env *environment) checkStopped(p *process, in *decide.Input, d *decide.Dec
 	if stable := all.find(hashNamed(st.Stable.Revision)); stable == nil || min(stable.size, stable.available) == 0 {
 		return // The canary may serve in its place; see O3.
 	}
-	if v := env.version(t.template); v == env.versionOf(st.Stable.Revision) && v != env.versionOf(st.Canary.Revision) {
+	if v := env.version(t.template); v == env.versionOf(st.Stable.Revision) && v != env.versionOf(st.Canary.Revision) && !env.revertsFailure(st) {
 		env.violate("RevertedVersionGainsNoTraffic", "release %d goes on, although template %s reverts it", st.Release.Number, t.template)
 	}
 	if p.policy.noGrowth && !env.passesFreezes(old, st) {

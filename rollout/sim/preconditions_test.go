@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
@@ -39,8 +40,10 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 	case decide.EffectUnlabel:
 		t := &on.target
 		return on.revision() == e.Revision && (!t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused)
-	case decide.EffectLabel, decide.EffectUnpin:
+	case decide.EffectLabel:
 		return true
+	case decide.EffectUnpin:
+		return env.fitsUnpin(on.status)
 	case decide.EffectShowPreview, decide.EffectDeletePreview:
 		return env.services.live().preview.token <= p.seq
 	case decide.EffectStartJob, decide.EffectSuspendJob, decide.EffectDeleteJob:
@@ -67,6 +70,8 @@ func (env *environment) fitsService(p *process, e *decide.Effect) bool {
 		} else if stageOf(st) == v1alpha1.StageAdopting {
 			c := all.find(hashNamed(e.Revision))
 			return c != nil && c.available > 0
+		} else if st.Release.Number == 0 && env.hasPods(hashNamed(e.Revision)) && !env.hasPods(hashNamed(st.Stable.Revision)) {
+			return true
 		}
 		n, only := 0, hash{}
 		for i := range all.n {
@@ -143,4 +148,15 @@ func (env *environment) fitsSet(p *process, e *decide.Effect, on *basis) bool {
 	default: // the effect that removes the handover lock
 		return !t.locked
 	}
+}
+
+// fitsUnpin reports whether no canary has pods, or the user's Service leads to one already.
+func (env *environment) fitsUnpin(st *v1alpha1.RolloutStatus) bool {
+	all := env.sets.live()
+	pinned := all.find(env.services.live().user.pin)
+	if stageOf(st) == v1alpha1.StageAdopting || pinned != nil && pinned.owner == decide.OwnerWeir {
+		return true
+	}
+
+	return !slices.ContainsFunc(all.list[:all.n], func(s set) bool { return s.owner == decide.OwnerWeir && s.size > 0 })
 }

@@ -170,6 +170,9 @@ func (env *environment) checkReason() {
 	case decide.WaitTemplate:
 		hasFailed := env.ledger.failed[env.version(t.template)] > 0 || env.ledger.failedVariants[t.template] || env.hasFailedRelabeling(t.template)
 		ok = env.cfg.Replace && t.template != hashNamed(st.Canary.Revision).template && (hasFailed || env.leader.policy.full || env.member.MayWait())
+		if env.revertsFailure(st) {
+			ok = ok || env.version(t.template) == env.versionOf(st.Stable.Revision)
+		}
 	case decide.WaitPredecessor:
 		ok = env.member.MayWait()
 	case decide.WaitRejected:

@@ -220,7 +220,8 @@ func (env *environment) checkRestarted() {
 	}
 }
 
-// hasGainedSurge reports whether e deletes an additional pod that has become available since p read it.
+// hasGainedSurge reports whether e has deleted an additional pod that p saw unavailable. If that has moved requests,
+// the pod has become available in between.
 func (env *environment) hasGainedSurge(p *process, e *decide.Effect) bool {
 	return e.Kind == decide.EffectDeleteSurge && p.surge == hash{}
 }

@@ -61,14 +61,13 @@ func (env *environment) isLeftoverConfined() bool {
 	return hasGates && env.status().Release.Number == 0
 }
 
-// isLeftoverSuperseded reports whether a push has superseded the canary of a former Rollout, which gates or the
-// ports of the user's Service keep from serving for stable.
-func (env *environment) isLeftoverSuperseded(p *process) bool {
-	services := env.services.live()
-	left := services.canary.pin.template
-	isUnfit := env.status().Release.Number == 0 && !services.user.asked.reaches(left)
+// isLeftoverGivenUp reports whether a push or a deletion has ended the canary of a former Rollout, which gates keep
+// from serving for stable.
+func (env *environment) isLeftoverGivenUp(p *process) bool {
+	isSuperseded := p.kept.target.template != env.services.live().canary.pin.template
+	isDeleted := p.rollout.DeletionTimestamp != nil
 
-	return p.kept.target.template != left && (isUnfit || env.isLeftoverConfined())
+	return (isSuperseded || isDeleted) && env.isLeftoverConfined()
 }
 
 // wasLeftUnpinned reports whether a former Rollout has left the user's Service open to the canary of the first release.

@@ -123,7 +123,7 @@ func (env *environment) checkServed(p *process, e *decide.Effect, before int32) 
 		// Users reached the canary despite its gates, through an unpinned Service or as a fallback.
 	case decreases && l.unapproved && st.Record.Unmet && len(st.Release.PendingApprovals) > 0 && env.exempt(unapprovedFallback):
 	case decreases && st.Record.Unmet && (l.confined || len(st.Release.PendingApprovals) > 0) && env.exempt(confinedVersionEnds):
-	case decreases && env.isLeftoverSuperseded(p) && env.exempt(confinedVersionEnds):
+	case decreases && env.isLeftoverGivenUp(p) && env.exempt(confinedVersionEnds):
 	case env.makesRoom(p, e) && env.exempt(onlyPodMakesRoom):
 	default:
 		env.violate("O1", "%s leaves %s of the requests with a pod, it was %s", effectName(e.Kind), percent(after), percent(before))

@@ -114,6 +114,8 @@ func (c *Client) pin(ctx context.Context, basis Basis, effect decide.Effect) err
 		err = s.hasAvailable(effect.Revision)
 	case status.Release.Stage == v1alpha1.StageAdopting:
 		err = s.hasAvailable(effect.Revision)
+	case status.Release.Number == 0 && s.hasAvailable(effect.Revision) == nil && s.hasAvailable(status.Stable.Revision) != nil:
+		// Only the canary of a former Rollout serves.
 	case status.Release.Stage == v1alpha1.StageRollingBack && s.hasAvailable(effect.Revision) == nil &&
 		(effect.Revision == status.Stable.Revision || s.hasAvailable(status.Stable.Revision) != nil):
 		// The Deployment may be rolling to a third version, but these pods are available and the canary
@@ -161,20 +163,41 @@ func (s *snapshot) onlyActive(revision string) error {
 	return nil
 }
 
-// unpin unpins a user's Service. Except during adoption, it fails while the canary has pods.
+// unpin unpins a user's Service. Except during adoption, it fails if that would bring callers to a canary.
 func (c *Client) unpin(ctx context.Context, basis Basis, effect decide.Effect) error {
-	if basis.Rollout.Status.Release.Stage != v1alpha1.StageAdopting {
-		s, err := c.readLive(ctx, basis.Rollout, noPods)
-		if err != nil {
-			return err
-		}
-		for _, set := range s.sets {
-			if set.owner == decide.OwnerWeir && !set.empty() && set.DeletionTimestamp == nil {
-				return unmet("the canary %q still has pods, which Service %q would select", set.Name, effect.Name)
-			}
-		}
+	svc := c.services(basis)
+	if basis.Rollout.Status.Release.Stage == v1alpha1.StageAdopting {
+		return svc.Unpin(ctx, effect)
 	}
-	return c.services(basis).Unpin(ctx, effect)
+
+	s, err := c.readLive(ctx, basis.Rollout, noPods)
+	if err != nil {
+		return err
+	}
+
+	i := slices.IndexFunc(s.sets, func(set set) bool {
+		return set.owner == decide.OwnerWeir && !set.empty() && set.DeletionTimestamp == nil
+	})
+	if i < 0 {
+		return svc.Unpin(ctx, effect)
+	}
+
+	service, err := svc.Get(ctx, effect.Name)
+	if err != nil {
+		return err
+	}
+
+	// A former Rollout may have left the Service on a canary, which cannot go before the Service has other pods.
+	if !s.isCanary(svc.PinOf(service)) {
+		return unmet("the canary %q still has pods, which Service %q would select", s.sets[i].Name, effect.Name)
+	}
+
+	return svc.Unpin(ctx, effect)
+}
+
+// isCanary reports whether Weir runs the ReplicaSet of a revision.
+func (s *snapshot) isCanary(revision string) bool {
+	return slices.ContainsFunc(s.sets, func(set set) bool { return set.owner == decide.OwnerWeir && set.hash() == revision })
 }
 
 // checkCanarySize checks that the canary has exactly size pods, all available.

@@ -72,6 +72,11 @@ func TestServiceEffects(t *testing.T) {
 			objs:    []client.Object{deployment(), canarySet(4), service(pinned(stableHash), withToken("9"))}, effect: unpin,
 			want: []string{`patch web {"metadata":{"annotations":null,"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
 		},
+		"UnpinFromLeftover": {
+			reason: "A Service that a former Rollout has left on its canary needs other pods before that can go.",
+			objs:   []client.Object{deployment(), owned(stableHash, "v1", 4), canarySet(4), service(pinned(v2), withToken("9"))}, effect: unpin,
+			want: []string{`patch web {"metadata":{"annotations":null,"labels":null,"resourceVersion":"999"},"spec":{"selector":{"pod-template-hash":null}}}`},
+		},
 		"UnpinUnpinned": {
 			reason: "A Service that is unpinned is not written.",
 			objs:   []client.Object{deployment(), service()}, effect: unpin,

@@ -66,6 +66,7 @@ func TestOutdatedSyncAfterUndo(t *testing.T) {
 	s.Await("the revert to have all traffic", framework.ReleaseAtStep(2, 0))
 
 	s.push("v2", "OUTAGE_FILE", ownOutage)
+	s.Scale(replicas + 1)
 	s.Await("the hold", framework.InState(v1alpha1.ReasonHeld))
 
 	from, to := s.Sample(scrape)

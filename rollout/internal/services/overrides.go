@@ -192,7 +192,7 @@ func (w *Workload) fit(service *corev1.Service, revision string) targeting {
 }
 
 // counterparts returns the container ports of another template that have the role of a port in t: they have its name,
-// or each is the only port of the same container.
+// or each is the only port of the same container and has none.
 func counterparts(port intstr.IntOrString, t, other *corev1.PodTemplateSpec) []intstr.IntOrString {
 	var found []intstr.IntOrString
 
@@ -205,10 +205,11 @@ func counterparts(port intstr.IntOrString, t, other *corev1.PodTemplateSpec) []i
 
 		others := other.Spec.Containers[j].Ports
 		for _, p := range others {
-			hasSameName := p.Name != "" && p.Name == c.Ports[i].Name
+			isAlike := p.Name == c.Ports[i].Name && p.Protocol == c.Ports[i].Protocol
 			isOnlyPort := len(others) == 1 && len(c.Ports) == 1
+			isUnambiguous := p.Name != "" || isOnlyPort
 
-			if hasSameName || isOnlyPort {
+			if isAlike && isUnambiguous {
 				found = append(found, intstr.FromInt32(p.ContainerPort))
 			}
 		}

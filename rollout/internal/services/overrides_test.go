@@ -94,6 +94,12 @@ func TestFit(t *testing.T) {
 			service:   serviceTo("8080", nil),
 			forStable: "app=web 8080", forNewest: "app=web 8080",
 		},
+		"NotRecordedOrDeclared": {
+			reason: "Stable may serve at the Service's port without declaring it.",
+			stable: func(t template) { named(t, "metrics", 9102) }, newest: func(t template) { named(t, "http", 8080) },
+			service:   serviceTo("8080", nil),
+			forStable: "app=web 8080", forNewest: "app=web 8080",
+		},
 		"DeclarationCorrected": {
 			reason: "Stable has served at the Service's port, whatever it declares.",
 			stable: func(t template) { named(t, "", 80) }, newest: func(t template) { named(t, "", 8080) },
