@@ -106,7 +106,7 @@ sim-queue: $(GOTESTSUM)
 sim-statefulsets: $(GOTESTSUM)
 	$(call simulate,./rollout/internal/statefulset/sim)
 sim-rings: $(GOTESTSUM)
-	$(call simulate,./rollout/cassandra/sim,|Relabel|Everyday,$(RING_SCHEDULES))
+	$(call simulate,./rollout/cassandra/sim,|Relabel|Everyday|Harm,$(RING_SCHEDULES))
 sim-large-rings: $(GOTESTSUM)
 	WEIR_SIM_LARGE=1 FORMAT=standard-verbose .tools/test.sh unit sim-large-rings . -count=1 -timeout 0 ./rollout/cassandra/scale
 

@@ -132,3 +132,33 @@ type DownNode struct {
 	// +optional
 	MissedWrites bool `json:"missedWrites,omitempty"`
 }
+
+// UpdatedNode describes the latest update of a node.
+type UpdatedNode struct {
+	// pod of the node.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Pod string `json:"pod"`
+	// previousRevision is the last revision with which the node rejoined before the update. If it is unset, the
+	// node goes back to the stable revision.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	PreviousRevision string `json:"previousRevision,omitempty"`
+	// previousMajorVersion is the major version of Cassandra that the node ran then.
+	// +optional
+	PreviousMajorVersion int32 `json:"previousMajorVersion,omitempty"`
+}
+
+// FailedRollback is the rollback of a node that could not start with its old template.
+type FailedRollback struct {
+	// pod of the node.
+	// +required
+	Pod PodReference `json:"pod"`
+	// revision is the revision that did not start.
+	// +required
+	// +kubebuilder:validation:MaxLength=253
+	Revision string `json:"revision"`
+	// time is when Weir gave up.
+	// +required
+	Time metav1.Time `json:"time"`
+}

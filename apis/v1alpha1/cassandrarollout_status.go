@@ -60,6 +60,10 @@ type CassandraRolloutStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	Ill []DownNode `json:"ill,omitempty"`
+	// failedRollback is set if a node could not start with the template that it was taken back to. No other
+	// node gets that template until one has started with it.
+	// +optional
+	FailedRollback *FailedRollback `json:"failedRollback,omitempty"`
 	// expectedLoads lists the nodes whose restart has ended before they have shown their data.
 	// +optional
 	// +listType=atomic
@@ -256,6 +260,11 @@ type CassandraDatacenterStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	RecentCrashes []NodeCrash `json:"recentCrashes,omitempty"`
+	// updatedNodes describes the latest update of each node.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=1000
+	UpdatedNodes []UpdatedNode `json:"updatedNodes,omitempty"`
 	// stableCrashTime is the latest known exit of a node that was not updated.
 	// +optional
 	StableCrashTime *metav1.Time `json:"stableCrashTime,omitempty"`

@@ -1718,6 +1718,33 @@ spec:
                           - NoData
                           type: string
                       type: object
+                    updatedNodes:
+                      description: updatedNodes describes the latest update of each
+                        node.
+                      items:
+                        description: UpdatedNode describes the latest update of a
+                          node.
+                        properties:
+                          pod:
+                            description: pod of the node.
+                            maxLength: 253
+                            type: string
+                          previousMajorVersion:
+                            description: previousMajorVersion is the major version
+                              of Cassandra that the node ran then.
+                            format: int32
+                            type: integer
+                          previousRevision:
+                            description: |-
+                              previousRevision is the last revision with which the node rejoined before the update. If it is unset, the node goes back to the stable revision.
+                            maxLength: 253
+                            type: string
+                        required:
+                        - pod
+                        type: object
+                      maxItems: 1000
+                      type: array
+                      x-kubernetes-list-type: atomic
                     withdrawnChanges:
                       description: withdrawnChanges lists the latest changes that
                         were reverted or replaced in the datacenter.
@@ -1784,6 +1811,37 @@ spec:
                 maxItems: 1000
                 type: array
                 x-kubernetes-list-type: atomic
+              failedRollback:
+                description: |-
+                  failedRollback is set if a node could not start with the template that it was taken back to. No other node gets that template until one has started with it.
+                properties:
+                  pod:
+                    description: pod of the node.
+                    properties:
+                      datacenter:
+                        description: datacenter of a Cassandra node.
+                        maxLength: 253
+                        type: string
+                      name:
+                        description: name of the pod.
+                        maxLength: 253
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  revision:
+                    description: revision is the revision that did not start.
+                    maxLength: 253
+                    type: string
+                  time:
+                    description: time is when Weir gave up.
+                    format: date-time
+                    type: string
+                required:
+                - pod
+                - revision
+                - time
+                type: object
               history:
                 description: history lists the results of recent releases, newest
                   first.

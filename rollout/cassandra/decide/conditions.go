@@ -62,7 +62,7 @@ func (d *decider) assess() assessment {
 // assessAborted completes a after a stopped release, which is held while updated nodes remain.
 func (d *decider) assessAborted(a *assessment) {
 	a.state, a.notReady = v1alpha1.ReasonRolledBack, true
-	if _, updated, _ := d.count(d.st.Datacenter); updated > 0 || a.isHeld {
+	if _, updated, _ := d.count(d.st.Datacenter); updated > 0 || a.isHeld || d.st.FailedRollback != nil {
 		a.state = v1alpha1.ReasonHeld
 	}
 	if a.reason == WaitRevert {

@@ -85,6 +85,7 @@ func (d *decider) run() {
 	d.watchRegions()
 	d.warnScaled()
 	d.trackLostPods()
+	d.trackFailedRollback()
 	d.guard()
 	d.trackDownNodes()
 	d.trackLoads()

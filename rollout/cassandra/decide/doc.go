@@ -29,6 +29,7 @@
 //	follow.go       the restart of one node
 //	starts.go       failed starts across pods, and after an update
 //	crashes.go      updated nodes that exit after they were ready
+//	crashloop.go    nodes that keep crashing, and their neighbors
 //	evidence.go     whether crashes hold a release or roll it back
 //	findings.go     what only a person can judge
 //	load.go         nodes that have yet to show their data
@@ -52,6 +53,7 @@
 //	upgrade.go      major versions and the schema freeze
 //	down.go         down nodes and recovery restarts
 //	stop.go         rollbacks and aborted releases
+//	fallback.go     the template to which a node goes back
 //	relabel.go      failed templates that come again with other labels
 //	operator.go     advice for users of cass-operator
 //	approvals.go    approvals and safety gates

@@ -87,7 +87,7 @@ func (d *decider) downEntry(n *node) *v1alpha1.DownNode {
 // nodes with the new template, which is often the fix.
 func (d *decider) ensureHealth() bool {
 	down := d.firstDown()
-	if down == nil {
+	if down == nil && d.crashingOldNode() == nil {
 		d.withdrawGate(v1alpha1.GateUnhealthy)
 	}
 	switch {
@@ -204,6 +204,9 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 		r.PodUID, r.WithRack, r.Pinned = n.pod.UID, len(with) > 0, purpose == v1alpha1.RestartUpdate && n.set.queued != ""
 		if d.fact(n).IsRepairing() {
 			d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
+		}
+		if updates(&r) {
+			d.recordFallback(n)
 		}
 		all = append(all, r)
 	}

@@ -198,6 +198,9 @@ func (d *decider) rejoin(n *node, r *v1alpha1.RestartingNode) bool {
 		return false
 	}
 	d.awaitReturn(n, r, why)
+	if why.IsFault && updates(r) && d.needsConsentToGoBack(n) {
+		d.waiting.note("It has run the new major version, so it returns to the old one only if you run " + d.command("abort") + ".")
+	}
 	return false
 }
 
@@ -272,7 +275,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 	switch {
 	case n.pod.Revision != r.Revision, r.Purpose == v1alpha1.RestartRollback:
 		// The node ran with this template before, so the change is not the cause.
-		if r.WithRack { // Another node may have failed because of the change.
+		if r.WithRack && !d.rollsBackRunning() { // Another node may have failed because of the change.
 			return d.giveUp(n, trouble)
 		}
 		return d.giveUpAndResume(n, trouble)
@@ -310,6 +313,7 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 // so the release continues when the node is back, unless a user or crashes have stopped it.
 func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 	if d.stage() != v1alpha1.StageRollingBack || d.rollsBackRunning() {
+		d.recordFailedRollback(n, d.restartOf(n))
 		return d.giveUp(n, trouble)
 	}
 	left := false

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -68,6 +69,9 @@ func (d *decider) keepOld(s *Set) {
 	if k == nil || !s.Observed || s.Partition < Held || d.isPinned(s) {
 		return
 	}
+	if d.avoidBroken(s) {
+		return
+	}
 	if shared := s.sharedRevision(); shared != "" && d.stage() == v1alpha1.StageProgressing && k.From != k.Revision &&
 		!slices.Contains([]string{s.CurrentRevision, s.newest(), k.FailedRevision}, shared) {
 		// A newer template arrived before the StatefulSet controller could make this one current.
@@ -96,8 +100,8 @@ func (d *decider) keepOld(s *Set) {
 	}
 }
 
-// heldRevision returns the revision of a pod of s that is not updated, or "". It prefers the current revision,
-// and then from.
+// heldRevision returns the revision of a pod of s that is not updated, or "". It prefers from, and then
+// the current revision.
 func (d *decider) heldRevision(s *Set, from string) string {
 	old := ""
 	for i := range s.Pods {
@@ -105,12 +109,12 @@ func (d *decider) heldRevision(s *Set, from string) string {
 		if p.Revision == s.UpdateRevision || p.Terminating || d.isTryingFix(s, p) {
 			continue
 		}
-		if p.Revision == s.CurrentRevision {
+		if p.Revision == from {
 			return p.Revision
 		}
 		// A condemned pod does not return, and may have a reverted template.
 		isCondemned := p.Ordinal < s.First || p.Ordinal >= s.First+s.Replicas
-		if p.Revision == from || old == "" && !isCondemned {
+		if p.Revision == s.CurrentRevision || old == "" && !isCondemned {
 			old = p.Revision
 		}
 	}
@@ -179,7 +183,8 @@ func (d *decider) applyCommands() {
 		d.loadApprovals()
 	}
 	if d.stage() != v1alpha1.StageProgressing {
-		if a := d.approvals.LatestCommand(v1alpha1.ActionAbort); a != nil && d.isRollbackPaused() && gate.CommandOf(a) != d.st.Release.Command {
+		needsUser := d.isRollbackPaused() || d.awaitsConsentToGoBack()
+		if a := d.approvals.LatestCommand(v1alpha1.ActionAbort); a != nil && needsUser && gate.CommandOf(a) != d.st.Release.Command {
 			d.recordAbort(a)
 		}
 		return
@@ -210,8 +215,14 @@ func (d *decider) retryNode(asked time.Time) bool {
 	for i := range d.edit().Ill {
 		d.st.Ill[i].TriedRevision = ""
 	}
+	stranded := d.strandedNode()
+	down = cmp.Or(stranded, down)
 	if down.pod != nil && !down.pod.Ready && !down.pod.Terminating && down.set.Observed {
-		d.restart(down, v1alpha1.RestartRequest, down.pod.Revision, d.downEntry(down).Since)
+		revision := down.pod.Revision
+		if k := d.statusOf(down.set); down == stranded && k.HasFailed() {
+			revision = k.Revision
+		}
+		d.restart(down, v1alpha1.RestartRequest, revision, d.downEntry(down).Since)
 	}
 	return true
 }
@@ -259,6 +270,9 @@ func (d *decider) recordAbort(a *v1alpha1.Approval) {
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Command = v1alpha1.StageRollingBack, v1alpha1.CauseUserAbort, gate.CommandOf(a)
 	r.AbortedInPause = d.in.Rollout.Spec.Paused && d.old.ObservedGeneration == d.in.Rollout.Generation
+	if a.Spec.Action == v1alpha1.ActionAbort { // It also undoes the releases that this one has superseded.
+		d.forgetFallbacks()
+	}
 }
 
 // rollBack stops the release as an abort does, but leaves a return to an older major version to users.
@@ -340,12 +354,15 @@ func (d *decider) reverseRestart(r *v1alpha1.RestartingNode) bool {
 		}
 		return true
 	}
-	from := d.statusOf(n.set).From
-	if from == "" || from == r.Revision || !d.canRollBack(n) {
+	if from := d.statusOf(n.set).From; from == "" || from == r.Revision || !d.canRollBack(n) {
+		return false
+	}
+	fallback := d.fallback(n)
+	if fallback == r.Revision || d.needsConsentToGoBack(n) || d.risksFallback(n) {
 		return false
 	}
 	r = d.permitFor(r)
-	r.Purpose, r.Revision, r.Attempt, r.Cancelled, r.LostPods = v1alpha1.RestartRollback, from, lastAttempt, false, nil
+	r.Purpose, r.Revision, r.Attempt, r.Cancelled, r.LostPods = v1alpha1.RestartRollback, fallback, lastAttempt, false, nil
 	if n.pod != nil {
 		r.PodUID = n.pod.UID
 	}

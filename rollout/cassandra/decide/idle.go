@@ -136,6 +136,8 @@ func (d *decider) becomeIdle() {
 	r := &st.Release
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
 	r.MajorVersion, r.Passed = 0, nil
+	st.FailedRollback = nil
+	d.forgetFallbacks()
 	for i := range st.Datacenters {
 		st.Datacenters[i].GatesPending, st.Datacenters[i].Update.Acceptances = false, 0
 		for j := range st.Datacenters[i].StatefulSets {

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -33,7 +34,7 @@ func (d *decider) whyStay(n *node, r *v1alpha1.RestartingNode) *ring.Obstacle {
 			return o
 		}
 	}
-	return d.in.Ring.Obstacle(n.set.Datacenter, n.name, d.restartTerms(n, r))
+	return cmp.Or(d.in.Ring.Obstacle(n.set.Datacenter, n.name, d.restartTerms(n, r)), d.whyCrashing(n))
 }
 
 // restartTerms returns the options of the ring's safety check for a restart that has begun.
@@ -77,7 +78,7 @@ func (d *decider) whyWait(n *node, purpose v1alpha1.RestartPurpose) *ring.Obstac
 	if o := d.in.Ring.Late(n.set.Datacenter, n.name); o != nil {
 		return o
 	}
-	return d.whyPause(n)
+	return cmp.Or(d.whyCrashing(n), d.whyPause(n))
 }
 
 // awaitProbes reports whether quiet replicas must be probed before a node restarts, and waits if so.

@@ -302,6 +302,9 @@ func (d *decider) restartNext(limit int) {
 			d.awaitWorkload("StatefulSet "+n.set.Name, "StatefulSet "+n.set.Name+" needs its partition or revision corrected first.")
 			return
 		}
+		if d.whyCrashing(n) != nil && d.updateCrashingFirst() {
+			return
+		}
 		if why := d.whyWait(n, v1alpha1.RestartUpdate); why != nil {
 			d.awaitRing(why, n.title()+" cannot restart yet.")
 			return

@@ -27,16 +27,28 @@ func (d *decider) planRollingBack() {
 	if d.rollBackAny(d.needsOldTemplate) {
 		return
 	}
+	if n := d.strandedNode(); n != nil {
+		d.awaitStranded(n)
+		return
+	}
 	first := d.nextRollback()
 	isRetried := d.isRollbackPaused() && d.approvals.Command(v1alpha1.ActionRetry) != nil
 	if first == nil || !d.rollsBackRunning() || isRetried {
 		d.endRollback()
 		return
 	}
-	if !d.rollBackAny(d.mayRollBack) { // A node that is down or cut off blocks all others, so it goes first.
-		d.awaitRollback(first, d.whyWait(first, v1alpha1.RestartRollback))
+	if d.rollBackAny(d.mayRollBack) { // A node that is down or cut off blocks all others, so it goes first.
+		return
 	}
+	if d.isBroken(first.set, d.fallback(first)) {
+		d.endRollback()
+		return
+	}
+	d.awaitRollback(first, cmp.Or(d.whyWait(first, v1alpha1.RestartRollback), d.in.Ring.WhyUnhealthy(-1), unsettled))
 }
+
+// unsettled stands for a pod that is down, although the last poll does not show that yet.
+var unsettled = &ring.Obstacle{Short: "the next poll", Message: "A pod has changed since the last poll."}
 
 // rollsBackRunning reports whether the rollback also covers the updated nodes that have rejoined.
 func (d *decider) rollsBackRunning() bool {
@@ -50,7 +62,10 @@ func (d *decider) isRollbackPaused() bool {
 
 // mayRollBack reports whether the rollback of a node may begin now.
 func (d *decider) mayRollBack(n *node) bool {
-	return d.needsRollback(n) && (!n.pod.Ready || !d.isRollbackPaused() && d.whyWait(n, v1alpha1.RestartRollback) == nil)
+	if !d.needsRollback(n) || d.risksFallback(n) {
+		return false
+	}
+	return !n.pod.Ready || !d.isRollbackPaused() && d.whyWait(n, v1alpha1.RestartRollback) == nil
 }
 
 // needsOldTemplate reports whether n no longer starts with a template that has failed, and has not tried its old one.
@@ -72,10 +87,15 @@ func (d *decider) isInTheWay(n *node) bool {
 // rollBackAny starts the rollback of the first node that satisfies may, and reports whether it found one.
 func (d *decider) rollBackAny(may func(*node) bool) bool {
 	n := firstOf(d.nodes, may)
-	if n != nil {
-		d.restart(n, v1alpha1.RestartRollback, d.statusOf(n.set).From, *gate.Second(d.in.Now))
+	if n == nil {
+		return false
 	}
-	return n != nil
+	revision := d.fallback(n)
+	if d.isGoingBack(n) { // A user has restored the stable template.
+		revision = d.statusOf(n.set).From
+	}
+	d.restart(n, v1alpha1.RestartRollback, revision, *gate.Second(d.in.Now))
+	return true
 }
 
 // rollBackReverted rolls back a node out of turn if its template was reverted and it alone makes the
@@ -175,6 +195,15 @@ func (d *decider) nextRollback() *node {
 // needsRollback reports whether n was changed by the failed release, and can be rolled back. It must be in the current
 // datacenter, or in one whose crashes have stopped the release. It is false once the StatefulSet has a newer template.
 func (d *decider) needsRollback(n *node) bool {
+	if !d.isLeftUpdated(n) {
+		return false
+	}
+	return n.isNew() && n.pod.Revision != d.fallback(n) || d.updateOfNode(n).PreviousRevision == ""
+}
+
+// isLeftUpdated is like needsRollback, but includes the nodes that only an abort takes back, because they have the
+// template of a superseded release.
+func (d *decider) isLeftUpdated(n *node) bool {
 	k, datacenter := d.statusOf(n.set), n.set.Datacenter
 	if n.pod == nil || n.pod.Terminating || !n.set.Observed || !k.HasFailed() || n.pod.Revision == k.From {
 		return false
@@ -205,7 +234,7 @@ func (d *decider) planAborted() {
 		d.st.Release.Command = gate.CommandOf(a)
 		return
 	}
-	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.st.Release.Cause == v1alpha1.CauseFailed && d.nextRollback() != nil {
+	if a := d.approvals.Command(v1alpha1.ActionAbort); a != nil && d.st.Release.Cause == v1alpha1.CauseFailed && firstOf(d.nodes, d.isLeftUpdated) != nil {
 		d.recordAbort(a)
 		return
 	}
@@ -262,6 +291,9 @@ func (d *decider) revertWait() wait {
 	} else {
 		w.summary, w.detail = d.describeEnd("was stopped")
 		w.note("The template still runs on " + words.List(left, 5) + ".")
+	}
+	if failed := d.st.FailedRollback; failed != nil {
+		w.note("No node goes back, because " + title(failed.Pod) + " could not start with its old template.")
 	}
 	w.note("Weir does not retry its template automatically.")
 	if n := firstOf(d.nodes, func(n *node) bool { return !d.canRollBack(n) }); n != nil {

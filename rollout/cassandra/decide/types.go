@@ -142,6 +142,8 @@ type Pod struct {
 	// Exit is the latest exit of Cassandra that the cluster has not caused, or zero. SidecarExit is that of
 	// the other containers.
 	Exit, SidecarExit Exit
+	// Restarts is how often the kubelet has restarted Cassandra's container.
+	Restarts int32
 }
 
 // Restart is the change of a template that only restarts the pods.

@@ -38,6 +38,9 @@ const (
 	hasProblem ring.Kind = "Problem"
 )
 
+// nodeDown is the obstacle of a wait for a node that is down.
+var nodeDown = v1alpha1.RingObstacle{Type: string(ring.NodeDown)}
+
 // maxHeadline is the length beyond which a sentence is no summary.
 const maxHeadline = 160
 

@@ -60,6 +60,9 @@ type Fact struct {
 	// Major is the last reported major version, or 0.
 	Major   int32
 	version string
+	// Outages is how often the node has gone down in a running pod, since it last had another template or stayed
+	// up for an hour. Unlike the restarts of a container, it outlasts a pod that an operator deletes.
+	Outages int32
 
 	// late is true if the node has not answered since the previous poll. It is slow or has just died.
 	late bool
@@ -192,6 +195,7 @@ func (f *Fact) update(n *Node, now time.Time, maxAge time.Duration) {
 	case !n.Ready && (!answered || f.late && n.AnsweredAt.Before(n.ChangedAt)):
 		state = Down
 	}
+	f.countOutages(n, state, now)
 	if !known || state != f.State {
 		f.State, f.Since = state, now
 		// Use the time at which the pod became unready. With a previous pod, the node may have been down
@@ -224,6 +228,20 @@ func (f *Fact) update(n *Node, now time.Time, maxAge time.Duration) {
 		}
 	} else if f.HostID == "" {
 		f.HostID = n.RecordedHostID
+	}
+}
+
+// countOutages updates f.Outages for a poll that finds the node in the given state.
+func (f *Fact) countOutages(n *Node, state State, now time.Time) {
+	hasOtherTemplate := n.Revision != "" && f.Revision != "" && n.Revision != f.Revision
+	hasStayedUp := f.State == Up && now.Sub(f.Since) >= time.Hour
+	if hasOtherTemplate || hasStayedUp {
+		f.Outages = 0
+	}
+
+	isSamePod := n.UID == f.UID && !n.Terminating
+	if isSamePod && f.Ready && !n.Ready && state == Down {
+		f.Outages++
 	}
 }
 

@@ -244,7 +244,7 @@ func (f *Facts) add(owner *v1alpha1.CassandraRollout, datacenter string, set *ap
 			Ready: IsReady(pod), Terminating: pod.DeletionTimestamp != nil, Stamp: fence.TokenOf(pod),
 			CannotStart: cannotStart(pod, time.Now()), Running: isRunning,
 			RestartRequested: pod.Annotations[v1alpha1.RestartAnnotation] == string(pod.UID), Major: taggedMajor(cassandra),
-			CreatedAt: pod.CreationTimestamp.Time, StartedAt: started,
+			CreatedAt: pod.CreationTimestamp.Time, StartedAt: started, Restarts: restartsOf(pod, cassandra.Name),
 			Exit:        lastExit(pod, func(name string) bool { return name == cassandra.Name || name == "" }),
 			SidecarExit: lastExit(pod, func(name string) bool { return name != cassandra.Name && name != "" }),
 		})

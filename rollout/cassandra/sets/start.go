@@ -30,6 +30,17 @@ func startedAt(pod *corev1.Pod, container string) (at time.Time, isRunning bool)
 	return time.Time{}, false
 }
 
+// restartsOf returns how often the kubelet has restarted the named container.
+func restartsOf(pod *corev1.Pod, container string) int32 {
+	for i := range pod.Status.ContainerStatuses {
+		if s := &pod.Status.ContainerStatuses[i]; s.Name == container {
+			return s.RestartCount
+		}
+	}
+
+	return 0
+}
+
 // lastExit returns the latest exit of the matching containers, unless the cluster has caused it, as with a reboot.
 // The empty name stands for the whole pod.
 func lastExit(pod *corev1.Pod, matches func(container string) bool) (exit decide.Exit) {

@@ -87,9 +87,12 @@ func TestBlame(t *testing.T) {
 	const (
 		push    = "; settle; deploy B; wait 50m"
 		atGate  = "between=next" + push
-		upgrade = " major=4; version B 5; settle; deploy B; wait 3m; approve schema-frozen"
+		toFive  = "; version B 5; settle; deploy B; wait 3m; approve schema-frozen"
+		upgrade = " major=4" + toFive
 		hiding  = "; template B hiding; template C hiding" + push
+		gone    = "soak=1h" + push + "; template A broken"
 	)
+	loop := func(interval string, times int) string { return strings.Repeat("; die r1-0; wait "+interval, times) }
 	each := func(command, pause string) string {
 		return strings.NewReplacer("X", command, "T", pause).Replace("; X r1-0; wait T; X r1-1; wait T; X r1-2; wait T")
 	}
@@ -145,6 +148,23 @@ func TestBlame(t *testing.T) {
 		"DiskKeepsFailure":      {"; settle; deploy B r2; wait 13m; abort; settle; deploy C r1; wait 5m; fill-disk r1-2; wait 20m; heal; settle", "Held", "CCC AAA"},
 		"RevertAfterOwnRevert":  {"soak=1h changes=checksum; settle; deploy C r2; wait 1m; deploy A r2" + push + "; deploy A r1; settle", "Held", "AAA AAA"},
 		"FixAfterOwnRevert":     {"soak=1h changes=checksum; settle; deploy C r2; wait 1m; deploy A r2" + push + "; deploy D r1; settle", "Held", "DDD AAA"},
+		"OldTemplateGone":       {gone + round + round + "; wait 10m; die r1-0; wait 2h", "Held", "BAB AAA"},
+		"GoneAndEvicted":        {gone + round + round + "; wait 10m; drain r1-0; heal; wait 2h", "Held", "BAB AAA"},
+		"GoneAndAborted":        {"steps=100%:go" + push + "; template A broken; abort; wait 10m; die r1-0; drain r1-1; heal; wait 2h", "Held", "BBA AAA"},
+		"GoneInOtherRack":       {"racks=3 nodes=1 steps=100%:go" + push + "; template A broken; abort; wait 10m; die r2-0; wait 2h", "Held", "ABB AAA"},
+		"GoneAndRetried":        {gone + round + round + "; wait 10m; retry; wait 10m; die r1-0; wait 1m; abort; settle", "Held", "BBB AAA"},
+		"GoneAndRestored":       {gone + round + round + "; wait 10m; template A good; settle", "RolledBack", "AAA AAA"},
+		"SecondPushBroken":      {"soak=1h" + upgrade + "; version C 5; template C broken; wait 30m; deploy C; wait 1h", "RolledBack", "BBB AAA"},
+		"SecondPushCrashes":     {"soak=1h" + push + "; deploy C; wait 30m" + round + round + "; settle", "RolledBack", "BBB AAA"},
+		"SecondPushAborted":     {"soak=1h" + push + "; template C broken; deploy C; settle; abort; settle", "RolledBack", "AAA AAA"},
+		"CutOffInUpgrade":       {"major=4; template B isolating; version C 5" + toFive + "; wait 20m; deploy C; wait 1h", "Held", "AAB AAA"},
+		"CutOffAndAborted":      {"major=4; template B isolating; version C 5" + toFive + "; wait 20m; deploy C; wait 1h; abort; settle", "RolledBack", "AAA AAA"},
+		"OldNodeCrashes":        {"; settle" + loop("70s", 3) + "; deploy B" + loop("70s", 9), "WaitingForApproval", "AAA AAA"},
+		"OldNodeCrashesSlowly":  {"; settle" + loop("8m", 3) + "; deploy B" + loop("8m", 4), "WaitingForApproval", "AAA AAA"},
+		"CrashingNodeFirst":     {"; settle" + loop("70s", 3) + "; deploy B" + loop("70s", 9) + "; approve unhealthy; wait 3s" + loop("70s", 1), "Releasing", "BAA AAA"},
+		"CrashesEnd":            {"; settle" + loop("70s", 3) + "; deploy B" + loop("70s", 9) + "; settle", "Stable", "BBB BBB"},
+		"OneOldCrash":           {"; settle; die r1-0; wait 30s; deploy B; wait 4m", "Releasing", "AAB AAA"},
+		"AbortBesideCrashes":    {"first=go" + push + loop("70s", 3) + "; abort" + loop("70s", 40), "Held", "AAB AAA"},
 		"PushedAgain":           {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -151,7 +151,10 @@ func (env *environment) comeUp(node int, t template) {
 	env.ledger.configSeen[node], env.ledger.deletedByOperator[node] = false, 0
 	n.rewritten = n.rewritten || env.quality[t] == rewriting
 	before := n.running
-	n.ran = t
+	n.ran, env.ledger.ran[env.places[node].set][t] = t, true
+	if t == env.ledger.brokenOld {
+		env.ledger.brokenOld = 0
+	}
 	if n.running = env.quality[t]; before == unresponsive || n.running == unresponsive {
 		n.unreachable = n.running == unresponsive
 	}

@@ -49,6 +49,9 @@ var mutantCases = []struct {
 	{mutant: NoLoad, want: "K21: "},
 	{mutant: OwnReleaseOnly, want: "K10: .* between datacenters"},
 	{mutant: RejectionAborts, want: "K22: ", script: "reject-untouched"},
+	{mutant: NoFallback, want: "K25: .* goes back to A", script: "second-push-broken"},
+	{mutant: NoFailedRollback, want: "K25: .* another node has failed", script: "old-template-gone"},
+	{mutant: NoRestarts, want: "K26: ", script: "old-node-crashes"},
 	{mutant: Timeout, want: "K11: "},
 	{mutant: NoTables, want: "K13: ", script: "env datacenters=1 racks=1 nodes=3 major=4; version B 5; settle; deploy B; settle; approve schema-frozen; wait 3m; alter r1-2 harmful; settle"},
 

@@ -36,6 +36,9 @@
 //	K23  W  only a user takes a healthy node back to an older major version, during a pause, or
 //	        because of everyday trouble
 //	K24  W  only a user lets a template enter a datacenter after an earlier one has dropped it
+//	K25  W  only an abort takes a node further back than its last template, and no node that starts gets an
+//	        old template that has failed in the rollback of another
+//	K26  W  Weir takes no node down within five minutes of a neighbor's repeated crash
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
 //	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back

@@ -86,6 +86,8 @@ type pod struct {
 	changedAt, startsAt time.Time
 	// failures counts consecutive container failures.
 	failures int8
+	// exits counts all exits of the container.
+	exits int32
 	// failedPods counts the node's consecutive earlier pods that had this template and were deleted unready.
 	failedPods int8
 	// createdAt is when the pod was created, and startedAt is when Cassandra read its configuration.

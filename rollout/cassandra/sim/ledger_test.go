@@ -26,6 +26,8 @@ type ledger struct {
 	rack [maxNodes]int
 	// had is the template of each node's last pod.
 	had [maxNodes]template
+	// ran marks the templates with which a node of each StatefulSet has started.
+	ran [maxSets][maxTemplates + 1]bool
 	// polls holds, for each node, the poll that Weir relied on when it last took the node down.
 	polls [maxNodes]poll
 	// retriedPod and acceptedHost are the pod and the host ID of each node at its last retry.
@@ -79,6 +81,10 @@ type history struct {
 	withdrawnTemplate [maxDatacenters]template
 	// hadData marks the nodes that have shown Weir their data before an update, until they do again or a user accepts the loss.
 	hadData [maxNodes]bool
+	// before is the template that each node had when its latest update began, until a user aborts.
+	before [maxNodes]template
+	// brokenOld is a stable template that Weir has seen fail in a rollback.
+	brokenOld template
 	// stopped marks the templates whose release was ever stopped.
 	stopped [maxTemplates + 1]bool
 }
@@ -217,6 +223,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.trackFailures(s, old, now)
 	env.checkFailure(s, old, now)
 	env.checkBlame(s, old, now)
+	env.checkFallback(s, old, now)
 	env.trackWithdrawn(old)
 	env.checkRefusal(old, now)
 	env.checkMissing(s, old)
@@ -235,7 +242,11 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	switch node := env.nodeOf(r.Datacenter, r.Pod); r.Purpose {
 	case v1alpha1.RestartRecovery:
 		l.recoveries++
-		if !env.isApproved(v1alpha1.GateUnhealthy, now, r.DownSince.Add(-clockSkew)) {
+		since := r.DownSince.Add(-clockSkew)
+		if s.readPods[node].exits >= 2 || env.cfg.Operator { // A node that keeps crashing is approved between two crashes.
+			since = now.Release.StartTime.Add(-clockSkew)
+		}
+		if !env.isApproved(v1alpha1.GateUnhealthy, now, since) {
 			env.Violate("K10", "%s gets its recovery restart without an approval from after it went down", r.Pod)
 		}
 	case v1alpha1.RestartUpdate:
@@ -288,6 +299,7 @@ func (env *environment) checkRestartEffects(s *reconciler, d *decide.Decision) {
 		}
 		if node := env.nodeOf(e.Datacenter, e.Pod); s.readPods[node].ready {
 			env.checkPoll(s, node)
+			env.checkNeighbors(s, node)
 			env.checkFrozenEffect(s, node, d)
 		}
 	}

@@ -83,6 +83,12 @@ const (
 	OwnReleaseOnly
 	// RejectionAborts treats a rejection like an abort.
 	RejectionAborts
+	// NoFallback takes every node back to the stable template.
+	NoFallback
+	// NoFailedRollback forgets that an old template has failed to start.
+	NoFailedRollback
+	// NoRestarts does not see that a node keeps crashing.
+	NoRestarts
 	mutants
 )
 
@@ -92,6 +98,7 @@ func (m Mutant) String() string {
 		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
 		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts", "NoFreezes", "AlwaysStarted",
 		"NoLostPods", "NoPendingGates", "NoConfig", "NoQueue", "NoPrevious", "NoExits", "NoLoad", "OwnReleaseOnly", "RejectionAborts",
+		"NoFallback", "NoFailedRollback", "NoRestarts",
 	}[m]
 }
 
@@ -173,6 +180,13 @@ func (env *environment) mutateInput(in *decide.Input) {
 			for j := range s.Pods {
 				s.Pods[j].Exit = decide.Exit{}
 			}
+		case NoRestarts:
+			for j := range s.Pods {
+				s.Pods[j].Restarts = 0
+			}
+			for j := range in.Ring.Facts() {
+				in.Ring.Facts()[j].Outages = 0
+			}
 		case NoConfig:
 			s.Unheld = nil
 		case NoTags:
@@ -215,6 +229,14 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 	case RejectionAborts:
 		if d.Status != nil && d.Status.Release.Command.Action == v1alpha1.ActionAbort {
 			d.Status.Release.Command.Action = v1alpha1.ActionReject
+		}
+	case NoFallback:
+		if d.Status != nil {
+			d.Status.Datacenters[0].UpdatedNodes = nil
+		}
+	case NoFailedRollback:
+		if d.Status != nil {
+			d.Status.FailedRollback = nil
 		}
 	case NoPrevious:
 		if d.Status != nil {

@@ -184,6 +184,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 				Name: podNames[env.names[i]][o], UID: podUID(p.uid), Ordinal: int32(o), Revision: revisionNames[env.names[i]][p.template], Ready: p.ready,
 				Terminating: p.terminating, Stamp: p.token, CannotStart: trouble, RestartRequested: p.requested, Major: env.tag(p.template),
 				CreatedAt: p.createdAt, StartedAt: p.startedAt, Exit: p.exit(), SidecarExit: decide.Exit{Container: sidecar, Ended: p.sidecarExitedAt},
+				Restarts: p.exits,
 			}
 			used++
 		}

@@ -197,7 +197,7 @@ func (env *environment) wait(span time.Duration) {
 	env.Calm = true
 	for end := env.Now.Add(span); ; {
 		for rounds := 0; env.Breathe(); rounds++ {
-			if rounds > 10000 {
+			if rounds > 2000 {
 				env.Violate("L1", "no rest in %s", env.Where())
 				return
 			}

@@ -225,6 +225,7 @@ func (env *environment) stepPod(node int) bool {
 		n := &env.pods.Next()[node]
 		n.rv++
 		if n.failures++; !env.nodes[node].cordoned {
+			n.exits++
 			n.exitedAfter, n.exitedAt = p.startsAt.Add(-20*time.Second), env.Now
 		}
 		n.startsAt = env.Now.Add(20 * time.Second)

@@ -142,6 +142,7 @@ func (env *environment) created(node int, seen *set, t template) {
 	if l.had[node] = t; before == t {
 		return
 	}
+	env.checkBrokenOld(node, seen, before, t)
 	if t == seen.template && !env.isRestarting(node) {
 		l.isRunning = false // The newest template has begun without Weir.
 	}
@@ -162,6 +163,9 @@ func (env *environment) created(node int, seen *set, t template) {
 	// status.updateRevision names the older template until the controller updates it.
 	newest := t == seen.update && before != seen.template
 
+	if failed := env.status().FailedRollback; failed != nil && held && t != templateNamed(failed.Revision) && l.ran[at.set][t] {
+		return // The old template would leave the node down.
+	}
 	if held && newest && k != nil && !old && !wanted && !env.exempt(env.outOfControl(node, seen)) {
 		env.Violate("K4", "%s was held, and returns with the new template %s", env.podName(node), t)
 	}
