@@ -147,6 +147,12 @@ type UpdatedNode struct {
 	// previousMajorVersion is the major version of Cassandra that the node ran then.
 	// +optional
 	PreviousMajorVersion int32 `json:"previousMajorVersion,omitempty"`
+	// lastCrashTime is the latest exit of the node that Weir has counted.
+	// +optional
+	LastCrashTime *metav1.Time `json:"lastCrashTime,omitempty"`
+	// load is the size of the node's data in bytes, when it last rejoined or else before the update.
+	// +optional
+	Load int64 `json:"load,omitempty"`
 }
 
 // FailedRollback is the rollback of a node that could not start with its old template.

@@ -249,6 +249,21 @@ type CassandraDatacenterStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=4
 	WithdrawnChanges []WithdrawnChange `json:"withdrawnChanges,omitempty"`
+	// withdrawnFields lists the values that the datacenter was given and has lost again.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	WithdrawnFields []WithdrawnField `json:"withdrawnFields,omitempty"`
+	// firstFields lists the values that reached this datacenter before the others, for which it is therefore the test.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=64
+	FirstFields []FirstField `json:"firstFields,omitempty"`
+	// baselineLoads lists the load of every datacenter just before this one began to test its changes.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	BaselineLoads []DatacenterLoad `json:"baselineLoads,omitempty"`
 	// changedContainers names the containers that the latest change adds or modifies.
 	// +optional
 	// +listType=atomic
@@ -287,6 +302,11 @@ type StatefulSetStatus struct {
 	// change identifies what revision changes in the template.
 	// +optional
 	Change TemplateChange `json:"change,omitzero"`
+	// changedFields lists the fields of that change.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=32
+	ChangedFields []ChangedField `json:"changedFields,omitempty"`
 	// updated is true if the StatefulSet has finished the datacenter's latest update.
 	// +optional
 	Updated bool `json:"updated,omitempty"`

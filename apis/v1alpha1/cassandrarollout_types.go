@@ -69,8 +69,8 @@ type CassandraRolloutSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self.all(s, !has(s.gates) || !has(s.gates.approvals) || s.gates.approvals.all(a, self.exists_one(t, has(t.gates) && has(t.gates.approvals) && t.gates.approvals.exists(b, b.name == a.name))))",message="the name of an approval may be there only once in all steps, since an Approval names its gate: rename one of them"
 	Steps []CassandraStep `json:"steps,omitempty"`
 
-	// between lists the gates that must pass before the next datacenter starts. By default
-	// there are none.
+	// between lists the gates that must pass before the next datacenter starts. Defaults to a soak
+	// time of 1h. For no gates, set hold to 0s.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!has(self.analysis)",message="there is no analysis between datacenters: put it in a step, or use hold and approvals",fieldPath=".analysis"
 	// +kubebuilder:validation:XValidation:rule="!has(self.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".jobs"
@@ -212,6 +212,15 @@ func (s *CassandraRolloutSpec) ClusterOf(datacenter string) string {
 		return d.ClusterRef.Name
 	}
 	return ""
+}
+
+// GatesBetween returns the gates between datacenters, with their default.
+func (s *CassandraRolloutSpec) GatesBetween() *Gates {
+	if s.Between == nil {
+		return &Gates{Hold: "1h"}
+	}
+
+	return s.Between
 }
 
 // StepsOf returns the steps that the spec lists for a datacenter, without defaults.

@@ -96,3 +96,48 @@ type TemplateChange struct {
 	// +kubebuilder:validation:MaxLength=16
 	Values string `json:"values,omitempty"`
 }
+
+// ChangedField is a field of a pod template that a change sets or removes.
+type ChangedField struct {
+	// path of the field, such as spec.containers[cassandra].env[HEAP].value.
+	// +required
+	// +kubebuilder:validation:MaxLength=128
+	Path string `json:"path"`
+	// value is a hash of the new value. It is unset if the change removes the field.
+	// +optional
+	// +kubebuilder:validation:MaxLength=16
+	Value string `json:"value,omitempty"`
+}
+
+// WithdrawnField is a value that a datacenter no longer has.
+type WithdrawnField struct {
+	ChangedField `json:",inline"`
+	// elsewhere is true if the value is what another datacenter was to get when this one took the field back.
+	// +optional
+	Elsewhere bool `json:"elsewhere,omitempty"`
+}
+
+// FirstField is a value that one datacenter had before the others.
+type FirstField struct {
+	ChangedField `json:",inline"`
+	// time is when it began to reach the nodes.
+	// +required
+	Time metav1.Time `json:"time"`
+	// pending names the datacenters that have yet to finish it.
+	// +required
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=16
+	// +kubebuilder:validation:items:MaxLength=48
+	Pending []string `json:"pending"`
+}
+
+// DatacenterLoad is the size of the data of a datacenter's nodes.
+type DatacenterLoad struct {
+	// name of the datacenter.
+	// +required
+	// +kubebuilder:validation:MaxLength=48
+	Name string `json:"name"`
+	// load is the size in bytes.
+	// +required
+	Load int64 `json:"load"`
+}

@@ -18,12 +18,13 @@ const (
 	FindingUnserved      FindingType = "Unserved"      // The canary seems to leave requests unserved, without proof.
 	FindingCrashes       FindingType = "Crashes"       // Updated nodes of a ring crash, without proof that the change is the cause.
 	FindingWithdrawn     FindingType = "Withdrawn"     // An earlier datacenter of a ring no longer has the change.
+	FindingDataLoss      FindingType = "DataLoss"      // Updated nodes of a ring have much less data than before.
 )
 
 // Finding identifies a difference between the versions that only a person can judge.
 type Finding struct {
 	// type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring,
-	// it can also be Crashes or Withdrawn.
+	// it can also be Crashes, Withdrawn or DataLoss.
 	// +required
 	Type FindingType `json:"type"`
 	// metric names the template and the metric that show the difference.

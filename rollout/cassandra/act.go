@@ -108,6 +108,19 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	return nil
 }
 
+// remember keeps what the status knows for a later CassandraRollout. It is best effort, because this one does not
+// depend on it, and each reconcile tries again.
+func (r *Reconciler) remember(ctx context.Context, o *observation) {
+	if o.owner.DeletionTimestamp != nil {
+		return
+	}
+
+	if err := r.Sets.Remember(ctx, o.owner, o.facts); err != nil && !round.IsRace(err) {
+		r.Telemetry.Effect("Remember", err)
+		log.FromContext(ctx).Error(err, "Cannot copy the status to the StatefulSets")
+	}
+}
+
 // unhold lets Kubernetes update the StatefulSets that have the ring's label but are no part of it, and reports
 // whether one has failed. That is only a warning, because the ring does not depend on them.
 func (r *Reconciler) unhold(ctx context.Context, o *observation) (failed bool) {

@@ -42,6 +42,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 	})
 	o := &observation{owner: owner, facts: facts}
 	o.input = decide.Input{Fresh: poll, Rollout: owner, Sets: facts.Sets, Ring: k.ring, Problems: facts.Problems, Waits: r.Waits, LastWait: k.wait}
+	o.input.Memories = facts.Memories(&owner.Status)
 	o.input.IsPruned = r.owners.IsPruned(client.ObjectKeyFromObject(owner))
 	if o.input.Approvals, err = round.Approvals(ctx, r.Live, v1alpha1.KindCassandraRollout, owner); err != nil {
 		o.unread(err)

@@ -42,6 +42,8 @@ type Sets interface {
 	// Apply performs one effect on the live object. It may fail with fence.ErrPrecondition,
 	// fence.ErrFenced or an API conflict.
 	Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error
+	// Remember copies the status of each datacenter to one of its StatefulSets.
+	Remember(ctx context.Context, owner *v1alpha1.CassandraRollout, facts sets.Facts) error
 }
 
 // Recorder emits Kubernetes Events.
@@ -179,6 +181,9 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 	k.wait, k.failure = d.Wait, errors.Join(slices.DeleteFunc(slices.Clone(failures), apierrors.IsConflict)...)
 	r.publish(ctx, o, k, d)
 	r.probe(ctx, k, d.Probes)
+	if len(d.Effects) == 0 { // Otherwise the StatefulSets have changed, and another reconcile follows.
+		r.remember(ctx, o)
+	}
 	isStillHeld := r.unhold(ctx, o)
 	checked, err := r.check(ctx, o, k) // Run even after a failure, when users need the checks most.
 	if err == nil {

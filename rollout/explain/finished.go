@@ -40,7 +40,7 @@ func (s *Subject) finishedDatacenters() (all []finishedDatacenter) {
 			if u.IsFinished() || u.StartTime == nil && updated == nodes { // An older controller recorded no update.
 				all = append(all, finishedDatacenter{CassandraDatacenterStatus: dc})
 			}
-		case changed >= 0 && i < currentDatacenter(r) && isAhead(dc, here):
+		case changed >= 0 && (i < currentDatacenter(r) || isTestFor(dc, here.Name)) && isAhead(dc, here):
 			theirs, ours := u.Change.Fields, here.StatefulSets[changed].Change.Fields
 			all = append(all, finishedDatacenter{dc, true, theirs != "" && ours != "" && theirs != ours})
 		}
@@ -51,6 +51,11 @@ func (s *Subject) finishedDatacenters() (all []finishedDatacenter) {
 // isEntering reports whether the release of a ring has yet to begin the first step of its current datacenter.
 func (s *Subject) isEntering() bool {
 	return s.Release.Stage == v1alpha1.StageProgressing && s.Release.StepIndex < 0
+}
+
+// isTestFor reports whether dc has had a change that another datacenter has yet to finish.
+func isTestFor(dc *v1alpha1.CassandraDatacenterStatus, other string) bool {
+	return slices.ContainsFunc(dc.FirstFields, func(f v1alpha1.FirstField) bool { return slices.Contains(f.Pending, other) })
 }
 
 // isAhead reports whether an earlier release has finished dc after any has finished here.

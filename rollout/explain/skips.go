@@ -58,8 +58,8 @@ func (s *Subject) ringPromotionSkips() string {
 	approvals := gate.AddNames(nil, s.Release.PendingApprovals...)
 	var terms []gate.Terms
 	for i := at; i < len(spec.Datacenters); i++ {
-		if between := spec.Between; between != nil && (i > at || i > 0 && s.isEntering()) {
-			terms = append(terms, gate.Terms{Hold: between.Hold.Or(0)})
+		if i > at || i > 0 && s.isEntering() {
+			terms = append(terms, gate.Terms{Hold: spec.GatesBetween().Hold.Or(0)})
 		}
 		steps := cassandra.Steps(spec, spec.Datacenters[i].Name)
 		if i == at {

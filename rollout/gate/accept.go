@@ -38,7 +38,7 @@ func IsFindingGate(name string) bool {
 // IsRingFinding reports whether g holds a ring for something other than its metrics.
 func IsRingFinding(g v1alpha1.GateStatus) bool {
 	return slices.ContainsFunc(g.Findings, func(f v1alpha1.Finding) bool {
-		return f.Type == v1alpha1.FindingCrashes || f.Type == v1alpha1.FindingWithdrawn
+		return f.Type == v1alpha1.FindingCrashes || f.Type == v1alpha1.FindingWithdrawn || f.Type == v1alpha1.FindingDataLoss
 	})
 }
 

@@ -196,7 +196,7 @@ spec:
                 type: object
               between:
                 description: |-
-                  between lists the gates that must pass before the next datacenter starts. By default there are none.
+                  between lists the gates that must pass before the next datacenter starts. Defaults to a soak time of 1h. For no gates, set hold to 0s.
                 minProperties: 1
                 properties:
                   analysis:
@@ -1466,6 +1466,28 @@ spec:
                   description: CassandraDatacenterStatus is the recorded state of
                     a datacenter.
                   properties:
+                    baselineLoads:
+                      description: baselineLoads lists the load of every datacenter
+                        just before this one began to test its changes.
+                      items:
+                        description: DatacenterLoad is the size of the data of a datacenter's
+                          nodes.
+                        properties:
+                          load:
+                            description: load is the size in bytes.
+                            format: int64
+                            type: integer
+                          name:
+                            description: name of the datacenter.
+                            maxLength: 48
+                            type: string
+                        required:
+                        - load
+                        - name
+                        type: object
+                      maxItems: 16
+                      type: array
+                      x-kubernetes-list-type: atomic
                     changedContainers:
                       description: changedContainers names the containers that the
                         latest change adds or modifies.
@@ -1490,6 +1512,44 @@ spec:
                           maxLength: 16
                           type: string
                       type: object
+                    firstFields:
+                      description: firstFields lists the values that reached this
+                        datacenter before the others, for which it is therefore the
+                        test.
+                      items:
+                        description: FirstField is a value that one datacenter had
+                          before the others.
+                        properties:
+                          path:
+                            description: path of the field, such as spec.containers[cassandra].env[HEAP].value.
+                            maxLength: 128
+                            type: string
+                          pending:
+                            description: pending names the datacenters that have yet
+                              to finish it.
+                            items:
+                              maxLength: 48
+                              type: string
+                            maxItems: 16
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          time:
+                            description: time is when it began to reach the nodes.
+                            format: date-time
+                            type: string
+                          value:
+                            description: value is a hash of the new value. It is unset
+                              if the change removes the field.
+                            maxLength: 16
+                            type: string
+                        required:
+                        - path
+                        - pending
+                        - time
+                        type: object
+                      maxItems: 64
+                      type: array
+                      x-kubernetes-list-type: atomic
                     gatesPending:
                       description: |-
                         gatesPending is true from the datacenter's first step until it has passed its last, even if that takes several releases.
@@ -1560,6 +1620,27 @@ spec:
                             description: changedAt is when Weir first saw that revision.
                             format: date-time
                             type: string
+                          changedFields:
+                            description: changedFields lists the fields of that change.
+                            items:
+                              description: ChangedField is a field of a pod template
+                                that a change sets or removes.
+                              properties:
+                                path:
+                                  description: path of the field, such as spec.containers[cassandra].env[HEAP].value.
+                                  maxLength: 128
+                                  type: string
+                                value:
+                                  description: value is a hash of the new value. It
+                                    is unset if the change removes the field.
+                                  maxLength: 16
+                                  type: string
+                              required:
+                              - path
+                              type: object
+                            maxItems: 32
+                            type: array
+                            x-kubernetes-list-type: atomic
                           failedEarlier:
                             description: failedEarlier is true if that revision had
                               already failed when the latest release was stopped.
@@ -1725,6 +1806,16 @@ spec:
                         description: UpdatedNode describes the latest update of a
                           node.
                         properties:
+                          lastCrashTime:
+                            description: lastCrashTime is the latest exit of the node
+                              that Weir has counted.
+                            format: date-time
+                            type: string
+                          load:
+                            description: load is the size of the node's data in bytes,
+                              when it last rejoined or else before the update.
+                            format: int64
+                            type: integer
                           pod:
                             description: pod of the node.
                             maxLength: 253
@@ -1769,6 +1860,32 @@ spec:
                             type: string
                         type: object
                       maxItems: 4
+                      type: array
+                      x-kubernetes-list-type: atomic
+                    withdrawnFields:
+                      description: withdrawnFields lists the values that the datacenter
+                        was given and has lost again.
+                      items:
+                        description: WithdrawnField is a value that a datacenter no
+                          longer has.
+                        properties:
+                          elsewhere:
+                            description: elsewhere is true if the value is what another
+                              datacenter was to get when this one took the field back.
+                            type: boolean
+                          path:
+                            description: path of the field, such as spec.containers[cassandra].env[HEAP].value.
+                            maxLength: 128
+                            type: string
+                          value:
+                            description: value is a hash of the new value. It is unset
+                              if the change removes the field.
+                            maxLength: 16
+                            type: string
+                        required:
+                        - path
+                        type: object
+                      maxItems: 64
                       type: array
                       x-kubernetes-list-type: atomic
                   required:
@@ -2449,7 +2566,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes, Withdrawn or DataLoss.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2665,7 +2782,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes, Withdrawn or DataLoss.
                                 maxLength: 32
                                 type: string
                             required:
@@ -3009,7 +3126,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes, Withdrawn or DataLoss.
                                 maxLength: 32
                                 type: string
                             required:

@@ -2065,7 +2065,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes, Withdrawn or DataLoss.
                                 maxLength: 32
                                 type: string
                             required:
@@ -2272,7 +2272,7 @@ spec:
                                 type: string
                               type:
                                 description: |-
-                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes or Withdrawn.
+                                  type is Uncounted, Renamed, Redirected, NotRedirected, Refused, Counter, VersionSkew, LooksWorse or Unserved. For a ring, it can also be Crashes, Withdrawn or DataLoss.
                                 maxLength: 32
                                 type: string
                             required:

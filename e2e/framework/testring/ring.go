@@ -160,6 +160,7 @@ func Named(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: 
 func (r *Ring) Rollout() *v1alpha1.CassandraRollout {
 	rollout := &v1alpha1.CassandraRollout{ObjectMeta: Named("shop")}
 	rollout.Spec.Steps = []v1alpha1.CassandraStep{{Nodes: intstr.FromString("100%"), Gates: &v1alpha1.Gates{Hold: "1s"}}}
+	rollout.Spec.Between = &v1alpha1.Gates{Hold: "0s"}
 	for _, dc := range r.Layout.Datacenters {
 		rollout.Spec.Datacenters = append(rollout.Spec.Datacenters, v1alpha1.CassandraDatacenter{
 			Name: dc.Name, Selector: metav1.LabelSelector{MatchLabels: Labels(dc.Name)},

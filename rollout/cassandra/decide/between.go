@@ -10,7 +10,7 @@ import (
 )
 
 func (d *decider) termsBetween() gate.Terms {
-	between := cmp.Or(d.in.Rollout.Spec.Between, &v1alpha1.Gates{})
+	between := d.in.Rollout.Spec.GatesBetween()
 	return gate.Terms{Hold: between.Hold.Or(0), Approvals: between.Approvals}
 }
 
@@ -21,9 +21,10 @@ func (d *decider) isBetweenEdited() bool {
 }
 
 // isGuarded reports whether spec.between applies to the entry into a datacenter. follows is true if the release goes
-// through another one first. Otherwise the first datacenter and reverts are exempt.
+// through another one first. Otherwise reverts are exempt, and so is the first datacenter unless another had its change.
 func (d *decider) isGuarded(datacenter string, follows bool) bool {
-	return (follows || datacenter != d.datacenters()[0].Name && !d.isRevert(datacenter)) && !d.isAdmitted(datacenter)
+	isSecond := datacenter != d.datacenters()[0].Name || d.firstToHave(datacenter) != ""
+	return (follows || isSecond && !d.isRevert(datacenter)) && !d.isAdmitted(datacenter)
 }
 
 // isAdmitted reports whether other racks of a datacenter have passed spec.between with the same change, and no other
@@ -43,7 +44,7 @@ func (d *decider) passBetween() bool {
 		return true
 	}
 	terms, p := d.termsBetween(), d.passed()
-	if d.in.Rollout.Spec.Between != nil && !d.evaluateGates(terms) {
+	if !d.evaluateGates(terms) {
 		return false
 	}
 	p.Between = hashGates("", terms)
@@ -65,7 +66,7 @@ func (d *decider) soakStart() time.Time {
 	for i := range d.nodes {
 		n := &d.nodes[i]
 		datacenter, isWatched := n.set.Datacenter, d.isWatched(n)
-		if datacenter == d.st.Datacenter || !isWatched && !d.isEarlier(datacenter) {
+		if datacenter == d.st.Datacenter || !isWatched && !d.isTest(datacenter) {
 			continue
 		}
 		u, f := d.updateOf(datacenter), d.fact(n)

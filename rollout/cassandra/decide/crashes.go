@@ -19,7 +19,7 @@ const (
 	MaxCrashes = 3
 	// maxRecentCrashes is the maximum length of status.datacenters.recentCrashes.
 	maxRecentCrashes = 32
-	// crashInterval is the period in which crashes count as one, because they probably have one cause.
+	// crashInterval is the period in which crashes probably have one cause.
 	crashInterval = 10 * time.Second
 	// acceptedInterval is the least time between the crashes that an acceptance covers.
 	acceptedInterval = 10 * time.Minute
@@ -42,13 +42,13 @@ func (d *decider) isWatched(n *node) bool {
 	if hasNewTemplate(k) {
 		return !k.HasFailed() && (n.isNew() || n.pod == nil)
 	}
-	return k != nil && k.From == "" && d.hasTemplateToTry() && (d.isEarlier(datacenter) || k.Updated && d.continuesUpdate(datacenter))
+	return k != nil && k.From == "" && d.hasTemplateToTry() && (d.isTest(datacenter) || k.Updated && d.continuesUpdate(datacenter))
 }
 
 // isUpdated reports whether a watched node is known to have the change of the release.
 func (d *decider) isUpdated(n *node) bool {
 	k, datacenter := d.statusOf(n.set), n.set.Datacenter
-	return hasNewTemplate(k) || k.Updated && (d.hasGotChange(datacenter) || d.continuesUpdate(datacenter))
+	return hasNewTemplate(k) || k.Updated && (d.hasGotChange(datacenter) || d.continuesUpdate(datacenter) || d.hadFirst(datacenter, d.st.Datacenter))
 }
 
 // exitOf returns the latest exit in the pod of n that the change could cause. Unchanged sidecars do not count.
@@ -107,7 +107,19 @@ func (d *decider) newCrash(n *node) (c crash, ok bool) {
 		}
 		c.WasReady = c.WasReady || wasUp != nil && p.CreatedAt.Before(wasUp.Time) && c.Ended.After(wasUp.Time)
 	}
-	return c, c.WasReady && c.Ended.Truncate(time.Second).After(last) && d.isWatched(n)
+	return c, c.WasReady && !d.isCounted(c, last) && d.isWatched(n)
+}
+
+// isCounted reports whether the status records c. last is the latest crash in its datacenter. The kubelets of nodes
+// that crash together report that in any order.
+func (d *decider) isCounted(c crash, last time.Time) bool {
+	ended := c.Ended.Truncate(time.Second)
+	if ended.After(last) {
+		return false
+	}
+
+	own := d.updateOfNode(c.node).LastCrashTime
+	return last.Sub(ended) >= crashInterval || own != nil && !ended.After(own.Time)
 }
 
 // deletedByOperator returns the updated pod of n if it has just been deleted while unready, and otherwise nil.
@@ -137,7 +149,11 @@ func (d *decider) recordCrash(c crash) {
 	dc, at := d.editDatacenter(c.node.set.Datacenter), gate.Second(c.Ended)
 	u, r := &dc.Update, &d.st.Release
 	last := cmp.Or(u.LastCrashTime, &metav1.Time{}).Time
-	if u.LastCrashTime = at; d.isFailedStart(c, last) {
+	u.LastCrashTime = gate.Second(later(last, at.Time))
+	own := d.updateOfNode(c.node)
+	own.LastCrashTime = at
+	d.setUpdateOfNode(c.node, own)
+	if d.isFailedStart(c, last) {
 		return
 	}
 	what := c.node.title()
@@ -154,14 +170,40 @@ func (d *decider) recordCrash(c crash) {
 	d.restartSoak()
 	d.event(EventWarning, "NodeCrashed", "RestartStep", message+". That restarts the soak time. The third crash in a datacenter stops the release")
 	isOwn := d.isUpdated(c.node)
-	if recent := dc.RecentCrashes; !isOwn && at.Before(r.StartTime) || len(recent) > 0 && at.Sub(recent[len(recent)-1].Time.Time) < crashInterval {
+	isRepeated := func(other v1alpha1.NodeCrash) bool {
+		return other.Pod == c.node.name && at.Sub(other.Time.Time) < crashInterval
+	}
+	if !isOwn && at.Before(r.StartTime) || slices.ContainsFunc(dc.RecentCrashes, isRepeated) {
 		return
 	}
 	latest := v1alpha1.NodeCrash{Pod: c.node.name, Revision: d.statusOf(c.node.set).Revision, Container: c.Container, Time: *at}
+	d.recordUnseenCrashes(c.node, latest)
 	dc.RecentCrashes = appendLatest(dc.RecentCrashes, latest, maxRecentCrashes)
 	if isOwn {
 		r.PodFailures.Count = d.countEvidence(dc)
 	}
+}
+
+// recordUnseenCrashes records the restarts that the pod of n shows from between two releases, before its latest crash.
+// They have no container, because only their number is known, and so they are no evidence.
+func (d *decider) recordUnseenCrashes(n *node, latest v1alpha1.NodeCrash) {
+	if n.pod == nil || !latest.Time.Before(d.st.Release.StartTime) {
+		return
+	}
+
+	dc := d.editDatacenter(n.set.Datacenter)
+	unseen := n.pod.Restarts - 1
+	for _, known := range dc.RecentCrashes {
+		if known.Pod == latest.Pod && known.Revision == latest.Revision {
+			unseen--
+		}
+	}
+
+	latest.Container = ""
+	for range min(unseen, MaxCrashes) {
+		dc.RecentCrashes = appendLatest(dc.RecentCrashes, latest, maxRecentCrashes)
+	}
+	dc.Update.Crashes += max(unseen, 0)
 }
 
 // appendLatest returns a copy of list with item appended. It keeps only the last limit items.

@@ -73,6 +73,7 @@ func (d *decider) run() {
 		return
 	}
 	d.ensureFinalizer()
+	d.adoptMemories()
 	d.adoptPosition()
 	d.adoptResult()
 	d.noteRemovedApprovals()

@@ -33,6 +33,7 @@
 //	evidence.go     whether crashes hold a release or roll it back
 //	findings.go     what only a person can judge
 //	load.go         nodes that have yet to show their data
+//	loss.go         updated nodes and datacenters that lose data later
 //	rack.go         the restart of a whole rack
 //	obstacle.go     the preconditions of a restart
 //	overdue.go      restart deadlines
@@ -43,6 +44,8 @@
 //	between.go      the gates between datacenters
 //	updates.go      what each datacenter got last, in any release
 //	withdrawn.go    changes that an earlier datacenter no longer has
+//	fields.go       each field of a change, and the datacenter that had it first
+//	memory.go       what outlasts the CassandraRollout
 //	freeze.go       what a Freeze stops
 //	queue.go        frozen templates that wait behind a release
 //	config.go       restarts after the revert of a ConfigMap or Secret

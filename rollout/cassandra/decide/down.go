@@ -207,6 +207,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 		}
 		if updates(&r) {
 			d.recordFallback(n)
+			d.setLoad(n, r.Load)
 		}
 		all = append(all, r)
 	}
@@ -216,6 +217,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 	if updates(r) {
 		d.setGatesPending(r.Datacenter, true)
 		d.beginUpdate()
+		d.ensureBaseline(r.Datacenter)
 	}
 	if purpose == v1alpha1.RestartUpdate {
 		// After an edit or scaling, a step can get more nodes. Its soak time and analysis must cover them.

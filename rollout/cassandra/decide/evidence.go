@@ -45,8 +45,11 @@ func (d *decider) countEvidence(dc *v1alpha1.CassandraDatacenterStatus) int32 {
 		return 0
 	}
 	updated, crashes, repeats, byPod := d.countNodes(dc.Name, d.isWatched), int32(0), 0, map[string]int{}
+	var counted time.Time
 	for _, c := range d.recentCrashes(dc) {
-		if c.Container != "" && dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
+		hasOwnCause := c.Time.Sub(counted) >= crashInterval
+		if c.Container != "" && hasOwnCause && dc.Update.LastCrashTime.Sub(c.Time.Time) <= evidencePeriod {
+			counted = c.Time.Time
 			crashes++
 			if byPod[c.Pod]++; byPod[c.Pod] == 2 {
 				repeats++

@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -31,7 +32,10 @@ func (d *decider) currentFinding() *finding {
 		if f := d.withdrawalFinding(&d.st.Datacenters[i]); f != nil && !isPromoted {
 			return f
 		}
-		if f := d.crashFinding(&d.st.Datacenters[i]); f != nil {
+		if f := cmp.Or(d.crashFinding(&d.st.Datacenters[i]), d.nodeLossFinding(&d.st.Datacenters[i])); f != nil {
+			return f
+		}
+		if f := d.datacenterLossFinding(&d.st.Datacenters[i]); f != nil && !isPromoted {
 			return f
 		}
 	}
@@ -59,7 +63,7 @@ func (d *decider) awaitAcceptance() bool {
 	d.waiting = f.wait
 	d.waiting.reason = WaitHeld
 	d.waiting.decision = f.condition + ", run " + d.command("approve", gate.FindingGate(d.st.Release.Gates)) + ". Otherwise run " + d.command("abort") + "."
-	if f.Type == v1alpha1.FindingCrashes && f.datacenter != d.st.Datacenter {
+	if f.Type != v1alpha1.FindingWithdrawn && f.datacenter != d.st.Datacenter {
 		d.waiting.decision += " That leaves " + f.datacenter + " as it is, so also restore its previous templates."
 	}
 	return true
@@ -90,6 +94,9 @@ func (d *decider) accept(f *finding, a *v1alpha1.Approval) {
 		dc := d.editDatacenter(f.datacenter)
 		dc.RecentCrashes, r.PodFailures.Count = nil, 0
 		dc.Update.Acceptances++
+	}
+	if f.Type == v1alpha1.FindingDataLoss {
+		d.acceptLoss(f.datacenter)
 	}
 	d.event(EventNormal, "DifferenceAccepted", "Release", d.releaseName()+" continues, because "+words.Plain(user)+" has accepted this: "+f.summary)
 }

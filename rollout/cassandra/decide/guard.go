@@ -16,7 +16,7 @@ import (
 func (d *decider) guard() {
 	for i := range d.in.Sets {
 		s := &d.in.Sets[i]
-		if s.Label != "" && s.Label != d.in.Rollout.Name {
+		if d.isForeign(s) {
 			d.problems = append(slices.Clip(d.problems), Problem{Reason: v1alpha1.ReasonUnsupported, Message: fmt.Sprintf(
 				"StatefulSet %s has the label %s=%s, so this CassandraRollout does not manage it. Remove the label to hand it back.", s.Name, v1alpha1.RolloutLabel, s.Label)})
 			continue

@@ -17,11 +17,11 @@ func (d *decider) planIdle() {
 		return
 	}
 	d.holdFinished()
-	if d.allUpdated() && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
+	if d.allUpdated() && !d.owesGates("") && slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) }) {
 		d.becomeIdle() // All nodes got a template without a release. Make it the baseline for the next abort.
 	}
 	switch {
-	case d.hasOld(), d.hasOnlyFailed():
+	case d.hasOld(), d.hasOnlyFailed(), d.owesGates(""):
 		d.begin()
 	case len(d.problems) > 0:
 		d.waiting = problemWait(d.problems[0].Message)

@@ -196,6 +196,9 @@ func (d *decider) chooseDatacenter() string {
 			first = dc.Name
 		}
 	}
+	if test := d.firstToHave(first); test != "" && d.countNodes(test, d.isOld) > 0 {
+		return test // It may be waiting for its fix.
+	}
 	return first
 }
 
@@ -231,6 +234,9 @@ func (d *decider) observe() {
 		}
 		d.rename(s)
 		k := d.statusOf(s)
+		if k == nil && d.isForeign(s) {
+			continue // Its memory counts only once the other CassandraRollout has let go of it.
+		}
 		if k != nil && s.Replicas == 0 && s.UpdateRevision != cmp.Or(k.From, k.Revision) {
 			// The StatefulSet controller forgets the old template once the last pod is gone.
 			d.markScaledToZero(s)
@@ -245,6 +251,7 @@ func (d *decider) observe() {
 		r := &d.permit().Release
 		k = d.editSet(s)
 		d.trackWithdrawal(s, k)
+		d.trackWithdrawnFields(s, k)
 		d.trackContainers(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		if k.From != "" { // An added rack changes no template.
@@ -257,7 +264,7 @@ func (d *decider) observe() {
 		}
 		d.keepFailed(s, k)
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
-		k.Change = s.Diff
+		k.Change, k.ChangedFields = s.Diff, s.ChangedFields
 	}
 }
 

@@ -26,6 +26,9 @@ type Input struct {
 	Ring *ring.Ring
 	// Approvals are the Approvals that target the CassandraRollout's UID.
 	Approvals []v1alpha1.Approval
+	// Memories are what an earlier CassandraRollout has left on the StatefulSets, for the datacenters that the
+	// status lacks.
+	Memories []Memory
 	// Freezes keep nodes from getting a new template.
 	Freezes gate.Freezes
 	// Problems prevent restarts. They do not disable the guard.
@@ -98,6 +101,8 @@ type Set struct {
 	// Diff identifies how the newest template differs from the stable one. It is needed only until the status
 	// has that revision.
 	Diff v1alpha1.TemplateChange
+	// ChangedFields lists the fields of Diff.
+	ChangedFields []v1alpha1.ChangedField
 	// ChangedContainers names the containers that Diff adds or modifies.
 	ChangedContainers []string
 	// SameVersion lists the revisions in the status that differ from UpdateRevision only in informational labels

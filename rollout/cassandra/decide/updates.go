@@ -92,7 +92,9 @@ func (d *decider) beginUpdate() {
 			for i := range sets {
 				sets[i].Updated = false
 			}
+			d.forgetBaseline()
 		}
+		d.recordFirstFields()
 		u.Revision = revision
 	}
 }
@@ -115,6 +117,7 @@ func (d *decider) resumeUpdates() {
 
 // endUpdate records that the current datacenter has passed its last step.
 func (d *decider) endUpdate() {
+	d.finishFirstFields()
 	u := d.editUpdate(d.st.Datacenter)
 	u.EndTime, u.LoadAfter, u.Verdict = gate.Second(d.in.Now), d.in.Ring.Load(d.st.Datacenter), ""
 	if dc := d.statusOfDatacenter(d.st.Datacenter); dc != nil && d.hasTemplateToTry() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/words"
 )
 
 const (
@@ -79,11 +80,11 @@ func (d *decider) hasWithdrawnSimilar(dc *v1alpha1.CassandraDatacenterStatus, k 
 // withdrawalFinding returns the finding that keeps the release from entering the current datacenter because of dc, or nil.
 func (d *decider) withdrawalFinding(dc *v1alpha1.CassandraDatacenterStatus) *finding {
 	r, here := &d.st.Release, d.st.Datacenter
-	if r.StepIndex != atEntry || !d.isEarlier(dc.Name) {
+	if r.StepIndex != atEntry || !d.isTest(dc.Name) {
 		return nil
 	}
 	f := &finding{Finding: v1alpha1.Finding{Type: v1alpha1.FindingWithdrawn, Subject: dc.Name + "/" + r.Revision}, condition: "To update " + here + " anyway"}
-	switch {
+	switch path := d.withdrawnPath(dc); {
 	case slices.ContainsFunc(r.Accepted, func(a v1alpha1.Acceptance) bool { return slices.Contains(a.Findings, f.Finding) }):
 		return nil
 	case slices.ContainsFunc(dc.StatefulSets, func(k v1alpha1.StatefulSetStatus) bool { return k.HasFailed() }):
@@ -92,6 +93,10 @@ func (d *decider) withdrawalFinding(dc *v1alpha1.CassandraDatacenterStatus) *fin
 	case !d.isRevert(here) && d.hasWithdrawn(dc):
 		f.short, f.summary = "a fix in "+here, "Datacenter "+dc.Name+" no longer has the change that "+here+" is to get"
 		f.detail, f.remedy = "A change of the same fields was stopped, reverted or replaced there.", "Revert or fix it in "+here+", or release it in "+dc.Name+" first."
+	case !d.isRevert(here) && path != "":
+		f.short, f.summary = "a fix in "+here, "Datacenter "+dc.Name+" no longer has a part of the change that "+here+" is to get"
+		f.detail = "The new value of " + words.Plain(path) + " was reverted or replaced there."
+		f.remedy = "Revert or fix it in " + here + ", or release it in " + dc.Name + " first."
 	default:
 		return nil
 	}

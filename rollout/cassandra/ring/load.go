@@ -60,3 +60,21 @@ func (r *Ring) Load(datacenter string) (sum int64) {
 	}
 	return sum
 }
+
+// HasShrunk reports whether the load of a datacenter has fallen by a fifth from before, beyond what that of another has
+// fallen from otherBefore. Expired and deleted rows shrink both. It is false if the first load is unknown.
+func (r *Ring) HasShrunk(datacenter string, before int64, other string, otherBefore int64) bool {
+	const keptShare = 0.8
+
+	load := r.Load(datacenter)
+	if load == 0 || before-load < minLoss*int64(len(r.nodesOf(datacenter))) {
+		return false
+	}
+
+	expected := float64(before)
+	if otherLoad := r.Load(other); otherLoad > 0 && otherLoad < otherBefore {
+		expected *= float64(otherLoad) / float64(otherBefore)
+	}
+
+	return float64(load) <= keptShare*expected
+}

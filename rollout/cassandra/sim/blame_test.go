@@ -85,18 +85,23 @@ func (env *environment) checkWithdrawn(here int, st *v1alpha1.CassandraRolloutSt
 // TestBlame checks where releases come to rest after trouble that may or may not come from their change.
 func TestBlame(t *testing.T) {
 	const (
-		push    = "; settle; deploy B; wait 50m"
-		atGate  = "between=next" + push
-		toFive  = "; version B 5; settle; deploy B; wait 3m; approve schema-frozen"
-		upgrade = " major=4" + toFive
-		hiding  = "; template B hiding; template C hiding" + push
-		gone    = "soak=1h" + push + "; template A broken"
+		push       = "; settle; deploy B; wait 50m"
+		atGate     = "between=next" + push
+		toFive     = "; version B 5; settle; deploy B; wait 3m; approve schema-frozen"
+		upgrade    = " major=4" + toFive
+		hiding     = "; template B hiding; template C hiding" + push
+		gone       = "soak=1h" + push + "; template A broken"
+		fields     = "soak=1h changes=fields" + push
+		onlyEU     = "soak=1h; settle; deploy B r1; wait 1h"
+		laterFirst = "soak=1h between=next; settle; deploy B r2; wait 2h; approve next"
+		loseAll    = "; template B hiding; drain r1-0; heal; wait 3m; drain r1-1; heal; wait 3m; drain r1-2; heal; wait 3m"
 	)
 	loop := func(interval string, times int) string { return strings.Repeat("; die r1-0; wait "+interval, times) }
 	each := func(command, pause string) string {
 		return strings.NewReplacer("X", command, "T", pause).Replace("; X r1-0; wait T; X r1-1; wait T; X r1-2; wait T")
 	}
 	round, hourly := each("die", "1m"), each("die", "1h")
+	inUS := strings.ReplaceAll(round, "r1", "r2")
 	for name, tc := range map[string]struct{ commands, state, pods string }{
 		"OldTemplateStarts":     {atGate + "; template B broken; die r1-1; settle", "RolledBack", "BAB AAA"},
 		"DiskAfterEviction":     {atGate + "; drain r1-1; heal; fill-disk r1-1; wait 1h; heal; settle", "WaitingForApproval", "BBB AAA"},
@@ -165,6 +170,37 @@ func TestBlame(t *testing.T) {
 		"CrashesEnd":            {"; settle" + loop("70s", 3) + "; deploy B" + loop("70s", 9) + "; settle", "Stable", "BBB BBB"},
 		"OneOldCrash":           {"; settle; die r1-0; wait 30s; deploy B; wait 4m", "Releasing", "AAB AAA"},
 		"AbortBesideCrashes":    {"first=go" + push + loop("70s", 3) + "; abort" + loop("70s", 40), "Held", "AAB AAA"},
+		"LaterOneCrashes":       {laterFirst + "; wait 20m" + inUS + "; deploy B r1; settle", "Held", "AAA BBB"},
+		"LaterOneAborted":       {"soak=1h; settle; deploy B r2; wait 20m; abort; wait 20m; deploy B r1; settle", "Held", "AAA AAA"},
+		"LaterOneReverted":      {laterFirst + "; wait 1h; deploy A r2; settle; deploy B r1; settle", "Held", "AAA AAA"},
+		"LaterOneSoaks":         {"soak=1h; settle; deploy B r2; wait 40m; deploy B r1; wait 30m", "Releasing", "AAA BBB"},
+		"LaterOneApproved":      {laterFirst + "; wait 2h; deploy B r1; settle", "WaitingForApproval", "AAA BBB"},
+		"LaterOneOwnValues":     {"changes=checksum " + laterFirst + "; wait 2h; deploy B r1; settle", "WaitingForApproval", "AAA BBB"},
+		"LaterOneWithMore":      {"changes=fields " + laterFirst + "; wait 2h; deploy D r1; settle", "WaitingForApproval", "AAA BBB"},
+		"LaterOneFixed":         {laterFirst + "; wait 1h" + inUS + "; deploy B r1; wait 10m; deploy C r2; settle; approve next; settle", "Held", "AAA CCC"},
+		"NextPushInOrder":       {"changes=checksum " + laterFirst + "; wait 2h; deploy C; settle", "WaitingForApproval", "CCC BBB"},
+		"OtherChangeIsFree":     {laterFirst + "; wait 2h; deploy C r1; settle", "Stable", "CCC BBB"},
+		"RidesAlong":            {fields + "; deploy A r1; settle; deploy C r1; deploy D r2; settle", "Held", "CCC AAA"},
+		"RidesAlongAfterEnd":    {"soak=1h changes=fields; settle; deploy B r1; settle; deploy C r1; settle; deploy D r2; settle", "Held", "CCC AAA"},
+		"RiderRemoved":          {fields + "; deploy A r1; settle; deploy C r1; deploy D r2; settle; deploy C r2; settle", "Stable", "CCC CCC"},
+		"RiderTestedAgain":      {fields + "; deploy A r1; settle; deploy D; settle", "Stable", "DDD DDD"},
+		"CrashTogether":         {"soak=1h" + push + each("die", "0s") + "; wait 10m" + each("die", "0s") + "; settle", "Held", "BBB AAA"},
+		"CrashesBeforePush":     {onlyEU + loop("5m", 3) + "; deploy B r2; settle", "Held", "BBB AAA"},
+		"TwoCrashesBeforePush":  {onlyEU + loop("5m", 2) + "; deploy B r2; settle", "Stable", "BBB BBB"},
+		"AllLoseData":           {"soak=1h" + push + loseAll + "; settle", "Held", "BBB AAA"},
+		"OneLosesData":          {"soak=1h" + push + "; template B hiding; die r1-0; settle", "Held", "BBB AAA"},
+		"LossDuringSteps":       {"; settle; deploy B; wait 5m; template B hiding; die r1-2; wait 1m; template B good; settle", "Held", "AAB AAA"},
+		"LossBeforePush":        {onlyEU + loseAll + "; deploy B r2; settle", "Held", "BBB AAA"},
+		"LossAndNextPush":       {onlyEU + "; compact eu; wait 5m; deploy C; settle", "Held", "CCC AAA"},
+		"LossAccepted":          {"soak=1h" + push + "; compact eu; settle; accept; settle", "Stable", "BBB BBB"},
+		"BothShrink":            {"soak=1h" + push + "; compact eu; compact us; settle", "Stable", "BBB BBB"},
+		"RenamedAfterLoss":      {"soak=1h" + push + loseAll + "; rename; settle", "Held", "BBB AAA"},
+		"RenamedAfterCrashes":   {"soak=1h" + push + round + "; rename; settle", "Held", "BBB AAA"},
+		"RenamedAfterAbort":     {"steps=100%:go" + push + "; abort; settle; rename; settle", "RolledBack", "AAA AAA"},
+		"RenamedAfterRevert":    {"soak=1h" + push + "; deploy A r1; settle; rename; settle", "Held", "AAA AAA"},
+		"RenamedAtLastGate":     {"steps=100%:go" + push + "; rename; wait 3h", "WaitingForApproval", "BBB AAA"},
+		"RenamedAndEvicted":     {"first=go" + push + "; rename; wait 5m; drain r1-2; heal; settle", "WaitingForApproval", "AAB AAA"},
+		"SoaksByDefault":        {"; settle; deploy B; wait 70m", "Releasing", "BBB AAA"},
 		"PushedAgain":           {"soak=1h" + push + "; deploy A r1; settle; deploy B r1; settle", "Stable", "BBB BBB"},
 	} {
 		t.Run(name, func(t *testing.T) {

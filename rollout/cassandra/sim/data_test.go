@@ -87,7 +87,7 @@ func (env *environment) checkData(s *reconciler, old, now *v1alpha1.CassandraRol
 		f := s.ring.Find(datacenterNames[at.datacenter], env.podName(node))
 		hasRejoined := was != nil && was.Purpose == v1alpha1.RestartUpdate && is == nil && p.ready && podUID(p.uid) != was.PodUID
 		if hasRejoined {
-			l.rejoined[node], l.rejoinedAt = p.uid, env.Now
+			l.rejoined[node], l.updated[node], l.rejoinedAt = p.uid, p.uid, env.Now
 		}
 		hasData := func(f ring.Fact) bool { return f.Datacenter == datacenterNames[at.datacenter] && f.Load > systemLoad }
 		updates := begins && now.Restarting.Purpose == v1alpha1.RestartUpdate

@@ -39,6 +39,9 @@
 //	K25  W  only an abort takes a node further back than its last template, and no node that starts gets an
 //	        old template that has failed in the rollback of another
 //	K26  W  Weir takes no node down within five minutes of a neighbor's repeated crash
+//	K27  W  a value that one datacenter had first enters another only through spec.between, in any order, and
+//	        not once the first has withdrawn it, whatever was pushed along with it
+//	K28  W  nor while the nodes of the first show three crashes or lack their data, also after a rename
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
 //	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back

@@ -71,7 +71,7 @@ func (env *environment) editGates(steps []v1alpha1.CassandraStep, between *v1alp
 		u := &env.ledger.updates[i]
 		u.gates = slices.DeleteFunc(u.gates, func(name string) bool { return !slices.Contains(names, name) })
 	}
-	env.Log("user: writes %d steps with the approvals %v, and gates between datacenters: %t", len(steps), names, between != nil)
+	env.Log("user: writes %d steps with the approvals %v, and gates between datacenters: %t", len(steps), names, between != noGates)
 }
 
 // reorder reverses the datacenters. The API server allows that during a release, because CEL compares such

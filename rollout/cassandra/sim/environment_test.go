@@ -86,8 +86,8 @@ type pod struct {
 	changedAt, startsAt time.Time
 	// failures counts consecutive container failures.
 	failures int8
-	// exits counts all exits of the container.
-	exits int32
+	// exits counts all exits of the container, and crashes those after Weir had seen the pod rejoin.
+	exits, crashes int32
 	// failedPods counts the node's consecutive earlier pods that had this template and were deleted unready.
 	failedPods int8
 	// createdAt is when the pod was created, and startedAt is when Cassandra read its configuration.
@@ -160,6 +160,8 @@ type environment struct {
 	noMetrics bool
 	// hasTask is true while a task outside the ring blocks restarts.
 	hasTask bool
+	// memories is what a renamed CassandraRollout has left on the StatefulSets.
+	memories []decide.Memory
 	// freezes says what a Freeze forbids. Only a user ends it.
 	freezes gate.Freezes
 
@@ -358,6 +360,10 @@ type Config struct {
 	ChangesSidecar bool
 	// Checksums makes all templates change the same field, to another value in each datacenter.
 	Checksums bool
+	// Fields makes the templates differ in several fields: see severalFields.
+	Fields bool
+	// FollowsFields enables K27 and K28, which need pushes that Weir sees one by one.
+	FollowsFields bool
 	// Fast speeds up the simulation, mostly in the recovery phase. It skips polls that cannot find
 	// anything new, and runs Kubernetes without waiting for Weir.
 	Fast bool

@@ -20,6 +20,7 @@ const harmEvents = 14
 func harmConfig(r *rand.Rand) Config {
 	cfg := everydayConfig(r)
 	cfg.IsChangeGood, cfg.Operator = false, false
+	cfg.Fields, cfg.FollowsFields = r.IntN(2) == 0, true
 	cfg.Between = &v1alpha1.Gates{Hold: "20m"}
 	if r.IntN(2) == 0 {
 		cfg.Between.Approvals = approvalGate("next").Approvals
@@ -78,7 +79,7 @@ func (env *environment) pushAnywhere() {
 // harm performs one random event.
 func (env *environment) harm() {
 	node := env.Rand.IntN(len(env.places))
-	switch n := env.Rand.IntN(20); {
+	switch n := env.Rand.IntN(22); {
 	case n < 4:
 		env.pushAnywhere()
 	case n < 8:
@@ -97,6 +98,10 @@ func (env *environment) harm() {
 		env.createApproval(v1alpha1.ActionAbort, "", "alice")
 	case n == 18:
 		env.createApproval(v1alpha1.ActionRetry, "", "alice")
+	case n == 19:
+		env.loseData(node)
+	case n == 20 && env.status().Restarting == nil:
+		env.rename()
 	default:
 		env.accept()
 	}
@@ -132,6 +137,14 @@ func (env *environment) crashDatacenter(datacenter int) {
 func (env *environment) evict(node int) {
 	env.drain(node)
 	env.nodes[node].cordoned = false
+}
+
+// loseData lets a node with a new template start without its data, as all with that template will from now on.
+func (env *environment) loseData(node int) {
+	if t := env.pods.Live()[node].template; t > 1 && env.quality[t] == good {
+		env.quality[t] = hiding
+		env.evict(node)
+	}
 }
 
 // breakOldTemplate withdraws the image of the template that a release of StatefulSet i replaces. Running nodes keep it.

@@ -28,6 +28,13 @@ type ledger struct {
 	had [maxNodes]template
 	// ran marks the templates with which a node of each StatefulSet has started.
 	ran [maxSets][maxTemplates + 1]bool
+	// trials lists the values that Weir has given to nodes. hasAccepted marks the kinds of findings that users have accepted.
+	trials      []trial
+	hasAccepted map[v1alpha1.FindingType]bool
+	// isRenamed is true until a renamed CassandraRollout has a status.
+	isRenamed bool
+	// updated is the pod of each node whose update has last ended, in any release.
+	updated [maxNodes]int32
 	// polls holds, for each node, the poll that Weir relied on when it last took the node down.
 	polls [maxNodes]poll
 	// retriedPod and acceptedHost are the pod and the host ID of each node at its last retry.
@@ -206,6 +213,13 @@ func (env *environment) deleted(s *reconciler, node int, p *pod) {
 // recorded checks the invariants of a status update.
 func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRolloutStatus) {
 	l := &env.ledger
+	if l.isRenamed {
+		l.isRenamed = false
+		for _, m := range env.memories {
+			old.Datacenters = append(old.Datacenters, m.Datacenter)
+		}
+	}
+	env.trackDecisions(old, now)
 	for i := range env.nsets {
 		if env.allowed(i) > env.allowedIn(old, i) {
 			l.withdrawn[i] = now.Record.Seq
@@ -251,6 +265,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 		}
 	case v1alpha1.RestartUpdate:
 		env.checkStep(s, node, now)
+		env.checkTrials(s, node, now)
 		env.trackUpdate(node, now)
 		env.checkVersion(s, node, now)
 	default:
@@ -351,7 +366,7 @@ func (env *environment) CheckState() {
 			l.downByWeir[i] = false
 		}
 	}
-	if !env.owner.Live().exists || env.owner.Live().DeletionTimestamp != nil {
+	if !env.owner.Live().exists || env.owner.Live().DeletionTimestamp != nil || l.isRenamed {
 		return
 	}
 	env.trackConfig()

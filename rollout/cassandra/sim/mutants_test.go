@@ -89,6 +89,10 @@ const (
 	NoFailedRollback
 	// NoRestarts does not see that a node keeps crashing.
 	NoRestarts
+	// NoFields knows only whole changes, and the order of the spec.
+	NoFields
+	// NoBaseline looks at the load of a node only during its restart.
+	NoBaseline
 	mutants
 )
 
@@ -98,7 +102,7 @@ func (m Mutant) String() string {
 		"NoPolicy", "NoToken", "NoConfirm", "LostIsGone", "NoTags", "NoTables", "AnyVerdict",
 		"RetryPromotes", "RetryRecovers", "KeepsHostID", "OwnCut", "Timeout", "OwnFaultCounts", "NoFreezes", "AlwaysStarted",
 		"NoLostPods", "NoPendingGates", "NoConfig", "NoQueue", "NoPrevious", "NoExits", "NoLoad", "OwnReleaseOnly", "RejectionAborts",
-		"NoFallback", "NoFailedRollback", "NoRestarts",
+		"NoFallback", "NoFailedRollback", "NoRestarts", "NoFields", "NoBaseline",
 	}[m]
 }
 
@@ -187,6 +191,8 @@ func (env *environment) mutateInput(in *decide.Input) {
 			for j := range in.Ring.Facts() {
 				in.Ring.Facts()[j].Outages = 0
 			}
+		case NoFields:
+			s.ChangedFields = nil
 		case NoConfig:
 			s.Unheld = nil
 		case NoTags:
@@ -230,9 +236,9 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 		if d.Status != nil && d.Status.Release.Command.Action == v1alpha1.ActionAbort {
 			d.Status.Release.Command.Action = v1alpha1.ActionReject
 		}
-	case NoFallback:
+	case NoFallback, NoBaseline:
 		if d.Status != nil {
-			d.Status.Datacenters[0].UpdatedNodes = nil
+			d.Status.Datacenters[0].UpdatedNodes, d.Status.Datacenters[0].BaselineLoads = nil, nil
 		}
 	case NoFailedRollback:
 		if d.Status != nil {

@@ -204,6 +204,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 		if set := &s.sets[count]; env.cfg.Checksums {
 			set.Diff, set.Change.Images = v1alpha1.TemplateChange{Fields: "checksum", Values: set.Datacenter + one.template.String()}, v1alpha1.Images{}
 		}
+		env.describeFields(&s.sets[count], i, one, &o.Status)
 		if env.cfg.ChangesSidecar {
 			s.sets[count].ChangedContainers = []string{sidecar}
 		}
@@ -212,7 +213,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
 		Approvals: *env.approvals.At(s.View[kindApprovals]), Problems: env.problems(s.sets[:count]), Verdict: s.analyze(o),
-		Freezes: env.freezes, LastWait: s.wait,
+		Freezes: env.freezes, LastWait: s.wait, Memories: env.memories,
 	}
 }
 

@@ -162,7 +162,7 @@ func (env *environment) trouble(why *v1alpha1.WaitStatus) string {
 		return when(env.hasUnsupportedVersion(), restVersion)
 	case kind == ring.NotConnected:
 		return when(o.Broken && env.cut[env.nodeOf(o.From.Datacenter, o.From.Name)][env.nodeOf(o.To.Datacenter, o.To.Name)], restCut)
-	case len(why.Pods) == 0:
+	case len(why.Pods) == 0, kind == "" && env.causeOfFinding() == restVolume:
 		return when(kind == "", env.causeOfFinding())
 	default:
 		return env.troubleOf(env.nodeOf(why.Pods[0].Datacenter, why.Pods[0].Name), kind)
@@ -207,11 +207,13 @@ func (env *environment) causeOfFinding() string {
 		return ""
 	case g.Findings[0].Type == v1alpha1.FindingCrashes:
 		return when(env.ledger.crashes >= 3 || env.cfg.ChangesSidecar, restCrashes)
+	case g.Findings[0].Type == v1alpha1.FindingDataLoss:
+		return when(slices.ContainsFunc(env.nodes[:], func(c cassandra) bool { return c.running == hiding || c.compactions > 0 }), restVolume)
 	case env.hasFailedTemplate():
 		return restFix
 	}
 	for i := range env.nsets {
-		if k := env.known(i); isChanged(k) && datacenterNames[env.datacenters[i]] == env.status().Datacenter && env.ledger.replaced[templateNamed(k.Revision)] {
+		if k := env.known(i); isChanged(k) && datacenterNames[env.datacenters[i]] == env.status().Datacenter && env.sharesReplacedValue(k) {
 			return restDropped
 		}
 	}

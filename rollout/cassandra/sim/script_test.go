@@ -36,6 +36,9 @@ func TestTranscripts(t *testing.T) {
 	})
 }
 
+// noGates is the value of spec.between that turns its default off.
+var noGates = &v1alpha1.Gates{Hold: "0s"}
+
 // script is the state of a transcript.
 type script struct {
 	env    *environment
@@ -159,7 +162,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"alter":        func(arg func(int) string) { env.alter(env.nodeNamed(arg(0)), arg(1) == "harmful") },
 		"repair":       node(func(n int) { env.nodes[n].repairing = true }),
 		"lose":         func(arg func(int) string) { env.lose(slices.Index(datacenterNames[:], arg(0)), true) },
-		"steps":        func(arg func(int) string) { env.editGates(parseSteps(arg(0)), approvalGate(arg(1))) },
+		"steps":        func(arg func(int) string) { env.editGates(parseSteps(arg(0)), cmp.Or(approvalGate(arg(1)), noGates)) },
 		"compact":      func(arg func(int) string) { env.compact(slices.Index(datacenterNames[:], arg(0))) },
 		"reorder":      func(func(int) string) { env.reorder() },
 		"task":         func(func(int) string) { env.hasTask = true },
@@ -167,6 +170,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"stop":         func(func(int) string) { s.stopped = env.Leader; env.NewLeader() },
 		"wake":         func(arg func(int) string) { s.wake(arg(0)) },
 		"delete":       func(func(int) string) { env.remove() },
+		"rename":       func(func(int) string) { env.rename() },
 		"status":       func(func(int) string) { env.Log("= %s", describeWait(env.status())) },
 		"objects":      func(func(int) string) { env.Log("= %s", env.objects()) },
 	}
@@ -251,6 +255,7 @@ func (s *script) createEnv(args []string) error {
 			cfg.SharedConfig = value == "shared"
 		case "changes":
 			cfg.ChangesSidecar, cfg.Checksums = value == "sidecar", value == "checksum"
+			cfg.Fields = value == "fields"
 		case "untagged":
 			cfg.Untagged = value == "yes"
 		case "analysis":
@@ -268,6 +273,7 @@ func (s *script) createEnv(args []string) error {
 			return fmt.Errorf("there is no such setting: %s", key)
 		}
 	}
+	cfg.FollowsFields = cfg.Between != nil && cfg.Fields
 	s.env = newEnvironment(1, cfg)
 	s.env.Calm = true
 	s.env.Trace()

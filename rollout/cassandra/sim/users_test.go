@@ -286,6 +286,9 @@ func (env *environment) die(node int) {
 	n.ready, n.changedAt, n.startsAt = false, env.Now, env.Now.Add(env.startTime(n.template))
 	n.exitedAt, n.crashedAt, n.isRejoined = env.Now, env.Now, env.ledger.rejoined[node] == n.uid && env.Now.Sub(env.ledger.rejoinedAt) > clockSkew
 	n.exits++
+	if env.ledger.updated[node] == n.uid {
+		n.crashes++
+	}
 	n.exitedAfter = p.changedAt.Add(-env.startTime(n.template))
 	n.wasOutdated = n.template != env.sets.Live()[env.places[node].set].template
 	env.ledger.crashes++

@@ -66,9 +66,9 @@ func medianStartup(starts ...[]time.Duration) time.Duration {
 func MakeRing(r *v1alpha1.CassandraRollout, starts map[string][]time.Duration, pause time.Duration) *Ring {
 	spec := &r.Spec
 	p := &Ring{Settle: metav1.Duration{Duration: decide.SettleTime}, Analyzed: spec.Analysis != nil && !spec.Analysis.Reports()}
-	if spec.Between != nil && len(spec.Datacenters) > 1 {
-		p.Between.Duration = spec.Between.Hold.Or(0) * time.Duration(len(spec.Datacenters)-1)
-		p.await(spec.Between.Approvals)
+	if len(spec.Datacenters) > 1 {
+		p.Between.Duration = spec.GatesBetween().Hold.Or(0) * time.Duration(len(spec.Datacenters)-1)
+		p.await(spec.GatesBetween().Approvals)
 	}
 	p.Total.Duration = p.Settle.Duration + p.Between.Duration
 	for _, datacenter := range spec.Datacenters {
