@@ -307,6 +307,13 @@ type StatefulSetStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	ChangedFields []ChangedField `json:"changedFields,omitempty"`
+	// editedConfig lists the ConfigMaps and Secrets that the stable template shares with revision, if a checksum
+	// shows that one of them was edited in place. A node then reads the edit with either template.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=8
+	// +kubebuilder:validation:items:MaxLength=263
+	EditedConfig []string `json:"editedConfig,omitempty"`
 	// updated is true if the StatefulSet has finished the datacenter's latest update.
 	// +optional
 	Updated bool `json:"updated,omitempty"`

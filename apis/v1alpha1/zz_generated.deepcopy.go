@@ -3482,6 +3482,11 @@ func (in *StatefulSetStatus) DeepCopyInto(out *StatefulSetStatus) {
 		*out = make([]ChangedField, len(*in))
 		copy(*out, *in)
 	}
+	if in.EditedConfig != nil {
+		in, out := &in.EditedConfig, &out.EditedConfig
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.PushedAt != nil {
 		in, out := &in.PushedAt, &out.PushedAt
 		*out = (*in).DeepCopy()

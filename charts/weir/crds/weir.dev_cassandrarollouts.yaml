@@ -1641,6 +1641,15 @@ spec:
                             maxItems: 32
                             type: array
                             x-kubernetes-list-type: atomic
+                          editedConfig:
+                            description: |-
+                              editedConfig lists the ConfigMaps and Secrets that the stable template shares with revision, if a checksum shows that one of them was edited in place. A node then reads the edit with either template.
+                            items:
+                              maxLength: 263
+                              type: string
+                            maxItems: 8
+                            type: array
+                            x-kubernetes-list-type: atomic
                           failedEarlier:
                             description: failedEarlier is true if that revision had
                               already failed when the latest release was stopped.

@@ -21,6 +21,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/internal/statefulset"
 	"github.com/weir-dev/weir/rollout/words"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Names of the checks.
@@ -37,6 +38,7 @@ const (
 	DisruptionBudget = "disruption-budget"
 	OldTemplates     = "old-templates"
 	OperatorWrites   = "operator-writes"
+	SharedConfig = "shared-config"
 )
 
 // minGrace is how long a stopping node may need to flush its memtables.
@@ -91,6 +93,9 @@ func Run(in Input) (checks []v1alpha1.CassandraCheck, settled bool) {
 	}
 	// Most rings have no operator, so this check is listed only when it warns.
 	if c := perSet(&in, OperatorWrites, in.operatorWrites); c.Result != v1alpha1.CheckPass {
+		checks = append(checks, c)
+	}
+	if c := perSet(&in, SharedConfig, sharedConfig); c.Result != v1alpha1.CheckPass {
 		checks = append(checks, c)
 	}
 	return checks, settled || len(in.Problems) > 0
@@ -265,6 +270,18 @@ func StartOf(pod *corev1.Pod) time.Duration {
 		return c.LastTransitionTime.Sub(pod.CreationTimestamp.Time)
 	}
 	return 0
+}
+
+// sharedConfig warns if a checksum in the template shows that its ConfigMaps or Secrets are edited in place.
+func sharedConfig(set *appsv1.StatefulSet, _ string) string {
+	withoutChecksums := corev1.PodTemplateSpec{Spec: set.Spec.Template.Spec}
+	names := template.EditedConfig(&withoutChecksums, &set.Spec.Template)
+	if len(names) == 0 {
+		return ""
+	}
+
+	return "has a checksum of its configuration, but refers to " + words.List(names, 3) +
+		" by a fixed name, so an edit reaches every node that restarts, before any gate and after a rollback: put a hash of the content into the name."
 }
 
 // oldTemplates warns if set keeps no revision history.

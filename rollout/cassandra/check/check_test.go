@@ -76,6 +76,11 @@ func TestManifests(t *testing.T) {
 			rack.Name, rack.Spec.Template.Labels = "cassandra-r2", map[string]string{"app": "cassandra-r2"}
 			in.Sets, in.Datacenters = append(in.Sets, rack), []string{"eu-1", "eu-1"}
 		}, check.DisruptionBudget, "in the whole datacenter, so draining machines may stop several nodes at once: edit yours or create one, so that a single budget has maxUnavailable: 1 for all its StatefulSets. This also applies to cassandra-r2 (eu-1)."},
+		"ChecksumOfFixedName": {func(in *check.Input) {
+			pod := &in.Sets[0].Spec.Template
+			pod.Annotations = map[string]string{"checksum/config": "1"}
+			pod.Spec.Containers[0].EnvFrom = []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "db"}}}}
+		}, check.SharedConfig, "ConfigMap db by a fixed name"},
 		"NoOldTemplates": {func(in *check.Input) { in.Sets[0].Spec.RevisionHistoryLimit = ptr.To[int32](0) }, check.OldTemplates, "cannot get its old one back"},
 		"Operator":       {func(in *check.Input) { in.Sets[0].OwnerReferences = operator }, "", ""},
 		"OperatorWithoutPolicy": {func(in *check.Input) {

@@ -51,6 +51,7 @@ func (d *decider) assess() assessment {
 	case a.state == v1alpha1.ReasonRollingBack && !a.isFault:
 		a.lead(d.describeEnd("is being rolled back"))
 	}
+	d.adviseOnConfig(&a.wait)
 	if d.isServiceDown(a.isHeld) {
 		a.state, a.notReady = v1alpha1.ReasonServiceDown, true
 		a.lead("No node is up", "")

@@ -148,3 +148,47 @@ func (d *decider) revertsFirst() bool {
 	o := d.in.Ring.WhyUnhealthy(-1)
 	return len(d.st.Ill) == 0 && (o == nil || !o.IsFault)
 }
+
+// editedConfig returns the ConfigMaps and Secrets that were edited along with the new template of s. Its old template
+// reads the same edit, so that a failure with that template says nothing in favor of the change.
+func (d *decider) editedConfig(s *Set) []string {
+	if k := d.statusOf(s); hasNewTemplate(k) {
+		return k.EditedConfig
+	}
+
+	return nil
+}
+
+// configRemedy returns the advice to restore what a new template of s may have brought along, or "".
+func (d *decider) configRemedy(s *Set) string {
+	if edited := d.editedConfig(s); len(edited) > 0 {
+		return "Restore the previous content of " + words.List(edited, 3) + ", which every node that restarts reads, even with its old template."
+	}
+	if len(s.Unheld) > 0 && hasNewTemplate(d.statusOf(s)) {
+		return "If you have edited " + words.List(s.Unheld, 3) + ", restore the previous content, which the old template reads too."
+	}
+
+	return ""
+}
+
+// adviseOnConfig names the ConfigMaps and Secrets to restore if a node cannot start, or their change has failed.
+func (d *decider) adviseOnConfig(w *wait) {
+	s := firstOf(d.in.Sets, func(s *Set) bool { return len(d.editedConfig(s)) > 0 && d.statusOf(s).HasFailed() })
+	if n := firstOf(d.nodes, func(n *node) bool { return d.downEntry(n) != nil && d.cannotStart(n) }); n != nil && d.configRemedy(n.set) != "" {
+		s = n.set
+	}
+
+	if s != nil {
+		w.remedy = words.Join(" ", d.configRemedy(s), w.remedy)
+	}
+}
+
+// hasReadEdit reports whether the process that has last exited in the pod of n may have read the edited configuration.
+func (d *decider) hasReadEdit(n *node) bool {
+	k := d.statusOf(n.set)
+	if len(d.editedConfig(n.set)) == 0 || k.PushedAt == nil {
+		return false
+	}
+
+	return !d.exitOf(n).Started.Before(k.PushedAt.Add(-d.waits.Settle))
+}

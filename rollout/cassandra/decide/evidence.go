@@ -29,6 +29,9 @@ func (d *decider) trackStableCrash(n *node) {
 	if k == nil || n.pod.Revision != cmp.Or(k.From, k.Revision) || d.isWatched(n) && d.isUpdated(n) {
 		return
 	}
+	if d.hasReadEdit(n) {
+		return
+	}
 	if last := d.statusOfDatacenter(n.set.Datacenter).StableCrashTime; last == nil || last.Before(at) {
 		d.editDatacenter(n.set.Datacenter).StableCrashTime = at
 	}

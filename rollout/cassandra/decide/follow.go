@@ -313,6 +313,9 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 // giveUpAndResume gives up on a node that fails with its old template too. The change was not at fault,
 // so the release continues when the node is back, unless a user or crashes have stopped it.
 func (d *decider) giveUpAndResume(n *node, trouble string) bool {
+	if len(d.editedConfig(n.set)) > 0 { // Both templates have read the edit, which may well be the cause.
+		return d.giveUp(n, trouble)
+	}
 	if d.stage() != v1alpha1.StageRollingBack || d.rollsBackRunning() {
 		d.recordFailedRollback(n, d.restartOf(n))
 		return d.giveUp(n, trouble)
@@ -328,7 +331,8 @@ func (d *decider) giveUpAndResume(n *node, trouble string) bool {
 	d.resumeUpdates()
 	r := &d.edit().Release
 	r.Stage, r.Cause, r.Message = v1alpha1.StageProgressing, "", ""
-	d.event(EventWarning, "ChangeNotAtFault", "Wait", fmt.Sprintf("%s cannot start with its old template either: %s", n.title(), trouble))
+	message := fmt.Sprintf("%s cannot start with its old template either: %s", n.title(), trouble)
+	d.event(EventWarning, "ChangeNotAtFault", "Wait", words.Join(". ", message, d.configRemedy(n.set)))
 	return left
 }
 

@@ -264,7 +264,7 @@ func (d *decider) observe() {
 		}
 		d.keepFailed(s, k)
 		k.Revision, k.ChangedAt, k.Partition, k.MajorVersion = s.UpdateRevision, gate.Second(d.in.Now), nil, s.Major
-		k.Change, k.ChangedFields = s.Diff, s.ChangedFields
+		k.Change, k.ChangedFields, k.EditedConfig = s.Diff, s.ChangedFields, s.EditedConfig
 	}
 }
 

@@ -112,6 +112,9 @@ type Set struct {
 	Major int32
 	// Unheld lists the ConfigMaps and Secrets that the template refers to by a constant name.
 	Unheld []string
+	// EditedConfig is the part of Unheld that a changed checksum shows to have been edited along with the template.
+	// Like Diff, it is needed only until the status has that revision.
+	EditedConfig []string
 	// Pods are the existing pods, sorted by ordinal.
 	Pods []Pod
 	// ChangedAt is when the newest template was written, or zero if unknown.

@@ -94,3 +94,12 @@ func nameOf(item any) string {
 
 	return name
 }
+
+// editedConfig returns the value of decide.Set.EditedConfig.
+func editedConfig(from, to *corev1.PodTemplateSpec) []string {
+	const maxNames = 8
+
+	names := template.EditedConfig(from, to)
+
+	return names[:min(len(names), maxNames)]
+}

@@ -211,6 +211,7 @@ func (c *cluster) observe(ctx context.Context, owner *v1alpha1.CassandraRollout,
 		if from, to := c.readStable(ctx, set, known), &set.Spec.Template; from != nil { // Otherwise the change counts as one of its own.
 			added.Diff, added.ChangedContainers = diffOf(from, to), changedContainers(&from.Spec, &to.Spec)
 			added.ChangedFields = changedFields(from, to)
+			added.EditedConfig = editedConfig(from, to)
 		}
 		if added.SameVersion, err = c.readSameVersion(ctx, set, known); err != nil {
 			added.Observed = false // The template must not be recorded as new.

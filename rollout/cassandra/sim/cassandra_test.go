@@ -82,6 +82,9 @@ type traffic struct {
 // starts reports whether a node can start with template t.
 func (env *environment) starts(node int, t template) bool {
 	n := &env.nodes[node]
+	if env.cfg.ConfigHasChecksum && env.quality[env.sets.Live()[env.places[node].set].template] == broken {
+		return false
+	}
 	switch env.quality[t] {
 	case broken:
 		return false

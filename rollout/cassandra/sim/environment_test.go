@@ -348,6 +348,8 @@ type Config struct {
 	Operator bool
 	// SharedConfig gives each StatefulSet a ConfigMap that users edit in place with each template.
 	SharedConfig bool
+	// ConfigHasChecksum puts its checksum into the templates. The ConfigMap then decides whether a node starts.
+	ConfigHasChecksum bool
 	// Relabels makes C and D differ from B only in an informational label.
 	Relabels bool
 	// Edits lets users change the gates and the order of datacenters.

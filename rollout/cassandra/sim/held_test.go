@@ -78,3 +78,15 @@ func TestLateRollback(t *testing.T) {
 		t.Errorf("want a rollback under way, got %s", describeWait(st))
 	}
 }
+
+// TestEditedConfig checks that a node that fails with both templates does not clear a change that came with an edit.
+func TestEditedConfig(t *testing.T) {
+	env := play(t, "env racks=1 nodes=3 config=checksum; template B broken; settle; deploy B; settle; drain r2-0; heal; settle")
+	st := env.status()
+	if stageOf(st) != v1alpha1.StageAborted || strings.Contains(env.Logged(), "ChangeNotAtFault") {
+		t.Errorf("want a stopped release, got:\n%s", env.Logged())
+	}
+	if !strings.HasPrefix(st.Wait.Remedy, "Restore the previous content of ConfigMap cassandra") {
+		t.Errorf("the remedy is %q", st.Wait.Remedy)
+	}
+}

@@ -205,6 +205,9 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 			set.Diff, set.Change.Images = v1alpha1.TemplateChange{Fields: "checksum", Values: set.Datacenter + one.template.String()}, v1alpha1.Images{}
 		}
 		env.describeFields(&s.sets[count], i, one, &o.Status)
+		if env.cfg.ConfigHasChecksum {
+			s.sets[count].EditedConfig = sharedConfig
+		}
 		if env.cfg.ChangesSidecar {
 			s.sets[count].ChangedContainers = []string{sidecar}
 		}

@@ -252,7 +252,7 @@ func (s *script) createEnv(args []string) error {
 		case "operator":
 			cfg.Operator = value == "yes"
 		case "config":
-			cfg.SharedConfig = value == "shared"
+			cfg.SharedConfig, cfg.ConfigHasChecksum = true, value == "checksum"
 		case "changes":
 			cfg.ChangesSidecar, cfg.Checksums = value == "sidecar", value == "checksum"
 			cfg.Fields = value == "fields"
