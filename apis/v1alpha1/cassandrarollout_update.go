@@ -65,6 +65,10 @@ type NodeCrash struct {
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Container string `json:"container,omitempty"`
+	// unrelated is true if the exit came before a release that brought another datacenter another change. It counts
+	// only against the change of its own datacenter.
+	// +optional
+	Unrelated bool `json:"unrelated,omitempty"`
 	// time of the exit.
 	// +required
 	Time metav1.Time `json:"time"`

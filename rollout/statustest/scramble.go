@@ -14,7 +14,7 @@ import (
 var values = strings.Fields(`
 	Name Type Reason State Gate Job Pod Datacenter UnreachableDatacenter Rack Version Position Updated
 	Revision FailedRevision QueuedRevision PreviousRevision From Fields Replaced Core ReplacedCore ReplacedVersionHash VersionHash RestartMarks RestartRequest StandIn
-	PendingApprovals SkippedApprovals ClassApprovals Desired Configured Accepted Images Findings`)
+	Pending PendingApprovals SkippedApprovals ClassApprovals Desired Configured Accepted Images Findings`)
 
 // misleading are texts that suggest another state, or a command.
 var misleading = []string{

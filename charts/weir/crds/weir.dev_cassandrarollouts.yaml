@@ -1582,6 +1582,10 @@ spec:
                             description: time of the exit.
                             format: date-time
                             type: string
+                          unrelated:
+                            description: |-
+                              unrelated is true if the exit came before a release that brought another datacenter another change. It counts only against the change of its own datacenter.
+                            type: boolean
                         required:
                         - pod
                         - revision

@@ -38,7 +38,7 @@ const (
 	DisruptionBudget = "disruption-budget"
 	OldTemplates     = "old-templates"
 	OperatorWrites   = "operator-writes"
-	SharedConfig = "shared-config"
+	SharedConfig     = "shared-config"
 )
 
 // minGrace is how long a stopping node may need to flush its memtables.

@@ -173,10 +173,11 @@ func (d *decider) recordCrash(c crash) {
 	isRepeated := func(other v1alpha1.NodeCrash) bool {
 		return other.Pod == c.node.name && at.Sub(other.Time.Time) < crashInterval
 	}
-	if !isOwn && at.Before(r.StartTime) || slices.ContainsFunc(dc.RecentCrashes, isRepeated) {
+	if slices.ContainsFunc(dc.RecentCrashes, isRepeated) {
 		return
 	}
 	latest := v1alpha1.NodeCrash{Pod: c.node.name, Revision: d.statusOf(c.node.set).Revision, Container: c.Container, Time: *at}
+	latest.Unrelated = !isOwn && at.Before(r.StartTime)
 	d.recordUnseenCrashes(c.node, latest)
 	dc.RecentCrashes = appendLatest(dc.RecentCrashes, latest, maxRecentCrashes)
 	if isOwn {

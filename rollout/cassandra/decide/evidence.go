@@ -79,6 +79,9 @@ func (d *decider) crashesWithoutChange(dc *v1alpha1.CassandraDatacenterStatus) b
 // recentCrashes returns the crashes in a datacenter that concern its newest templates.
 func (d *decider) recentCrashes(dc *v1alpha1.CassandraDatacenterStatus) []v1alpha1.NodeCrash {
 	return slices.DeleteFunc(slices.Clone(dc.RecentCrashes), func(c v1alpha1.NodeCrash) bool {
+		if n := d.find(dc.Name, c.Pod); c.Unrelated && (n == nil || !d.hasChange(n)) {
+			return true
+		}
 		k := d.st.StatefulSet(dc.Name, setOf(dc.Name, c.Pod).name)
 		return k == nil || k.Revision != c.Revision || cmp.Or(d.st.Release.StartTime, &c.Time).Sub(c.Time.Time) >= maxCrashAge
 	})

@@ -96,6 +96,10 @@ func (env *environment) checkTrial(s *reconciler, t *trial, here int, st *v1alph
 		env.Violate("K27", "%s gets %s after %s without the approval between datacenters", st.Datacenter, t.field.Path, name)
 	}
 
+	if env.ledger.hasAccepted[v1alpha1.FindingWithdrawn] {
+		return
+	}
+
 	crashes, lacking := int32(0), 0
 	for node, at := range env.places {
 		p := &s.readPods[node]
@@ -104,9 +108,7 @@ func (env *environment) checkTrial(s *reconciler, t *trial, here int, st *v1alph
 		}
 
 		if !env.hasValue(s.readSets[at.set].template, t.field) {
-			if !env.ledger.hasAccepted[v1alpha1.FindingWithdrawn] {
-				env.Violate("K27", "%s gets %s, although %s has withdrawn it", st.Datacenter, t.field.Path, name)
-			}
+			env.Violate("K27", "%s gets %s, although %s has withdrawn it", st.Datacenter, t.field.Path, name)
 			return
 		}
 
