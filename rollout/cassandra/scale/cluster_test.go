@@ -76,6 +76,7 @@ func newCluster(t *testing.T, w *network, by v1alpha1.RestartUnit) *cluster {
 	for _, n := range w.nodes {
 		if n.datacenter == len(c.owner.Spec.Datacenters) {
 			name := datacenters[n.datacenter]
+			c.owner.Spec.Between = &v1alpha1.Gates{Hold: "0s"}
 			c.owner.Spec.Datacenters = append(c.owner.Spec.Datacenters, v1alpha1.CassandraDatacenter{Name: name, Selector: metav1.LabelSelector{MatchLabels: map[string]string{"dc": name}}})
 		}
 		c.addPod(n)
