@@ -47,6 +47,11 @@ type CassandraRolloutStatus struct {
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	RestartingWith []RestartingNode `json:"restartingWith,omitempty"`
+	// jobs lists the Jobs of spec.jobs that are due, in the order in which they run.
+	// +optional
+	// +listType=atomic
+	// +kubebuilder:validation:MaxItems=2000
+	Jobs []NodeJobStatus `json:"jobs,omitempty"`
 	// upgrade is set while the schema is frozen for an upgrade to another major version.
 	// An upgrade can span several releases.
 	// +optional
@@ -156,6 +161,9 @@ type CassandraReleaseStatus struct {
 	// then, a Freeze of new releases applies.
 	// +optional
 	UpdateStarted bool `json:"updateStarted,omitempty"`
+	// finishing is true once the release has passed its last gate, and only spec.jobs.afterRelease is left.
+	// +optional
+	Finishing bool `json:"finishing,omitempty"`
 	// abortedInPause is true if a user has aborted the release during the current pause, which then does not
 	// stop the rollback.
 	// +optional

@@ -73,9 +73,14 @@ type CassandraRolloutSpec struct {
 	// time of 1h. For no gates, set hold to 0s.
 	// +optional
 	// +kubebuilder:validation:XValidation:rule="!has(self.analysis)",message="there is no analysis between datacenters: put it in a step, or use hold and approvals",fieldPath=".analysis"
-	// +kubebuilder:validation:XValidation:rule="!has(self.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".jobs"
+	// +kubebuilder:validation:XValidation:rule="!has(self.jobs)",message="a CassandraRollout runs no jobs as gates: use spec.jobs",fieldPath=".jobs"
 	// +kubebuilder:validation:XValidation:rule="!has(self.approvals) || self.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".approvals"
 	Between *Gates `json:"between,omitempty"`
+
+	// jobs run a command for each node, such as a snapshot before its restart. They need the chart value
+	// jobGates.enabled.
+	// +optional
+	Jobs *CassandraJobs `json:"jobs,omitempty"`
 
 	// restartBy is Node or Rack. With Rack, the nodes of a rack restart together if every token
 	// range of every keyspace keeps its quorum without that rack. The first node of a datacenter
@@ -234,7 +239,7 @@ func (s *CassandraRolloutSpec) StepsOf(datacenter string) []CassandraStep {
 // CassandraStep restarts nodes of a datacenter until enough of them are new, and then
 // waits for its gates.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.jobs)",message="a CassandraRollout runs no jobs: use hold and approvals",fieldPath=".gates"
+// +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.jobs)",message="a CassandraRollout runs no jobs as gates: use spec.jobs",fieldPath=".gates"
 // +kubebuilder:validation:XValidation:rule="!has(self.gates) || !has(self.gates.approvals) || self.gates.approvals.all(a, !(a.name in ['unhealthy', 'irreversible', 'repaired', 'schema-frozen']))",message="unhealthy, irreversible, repaired and schema-frozen are approvals that Weir itself asks for: give yours another name",fieldPath=".gates"
 type CassandraStep struct {
 	// name identifies the step in the status and in messages. It must be a DNS label.

@@ -51,6 +51,7 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 		o.add(decide.Problem{Reason: v1alpha1.ReasonInvalidSpec, Message: err.Error() + "."})
 	}
 	r.observeAnalysis(ctx, o)
+	r.observeJob(ctx, o)
 	port, access := r.access(ctx, o, k)
 	if poll {
 		r.poll(ctx, o, k, port, access)
@@ -72,6 +73,18 @@ func (r *Reconciler) observe(ctx context.Context, owner *v1alpha1.CassandraRollo
 		o.input.Failure = words.Clip(k.failure.Error(), 1024)
 	}
 	return o, nil
+}
+
+// observeJob reads the Job that a release waits for. A failure is no Problem, which would delay the recovery of a node.
+func (r *Reconciler) observeJob(ctx context.Context, o *observation) {
+	if o.owner.Status.RunningJob() == nil || o.owner.Status.Release.Stage != v1alpha1.StageProgressing {
+		return
+	}
+
+	var err error
+	if o.input.Job, err = r.Sets.ReadJob(ctx, o.owner); err != nil {
+		o.input.SideFailures = append(o.input.SideFailures, "Weir "+words.Clip(err.Error(), maxError))
+	}
 }
 
 // poll queries all nodes and updates k.ring.

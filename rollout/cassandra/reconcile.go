@@ -20,6 +20,7 @@ import (
 	"github.com/weir-dev/weir/rollout/cassandra/nodes"
 	"github.com/weir-dev/weir/rollout/cassandra/ring"
 	"github.com/weir-dev/weir/rollout/cassandra/sets"
+	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/round"
 )
 
@@ -42,6 +43,8 @@ type Sets interface {
 	// Apply performs one effect on the live object. It may fail with fence.ErrPrecondition,
 	// fence.ErrFenced or an API conflict.
 	Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error
+	// ReadJob returns the state of the Job that the status lists as running.
+	ReadJob(ctx context.Context, owner *v1alpha1.CassandraRollout) (*gate.Job, error)
 	// Remember copies the status of each datacenter to one of its StatefulSets.
 	Remember(ctx context.Context, owner *v1alpha1.CassandraRollout, facts sets.Facts) error
 }

@@ -20,12 +20,13 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/cronjobs"
 	"github.com/weir-dev/weir/rollout/internal/services"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
 // jobsAreOff is the wait reason if the chart grants no permissions for Jobs.
-const jobsAreOff = "the chart's value jobGates.enabled to be true"
+const jobsAreOff = cronjobs.AreOff
 
 const (
 	// logAnnotation stores the last log lines of a Job that Weir has suspended.
@@ -131,18 +132,7 @@ func (c *Client) cronJob(ctx context.Context, rollout *v1alpha1.Rollout, name st
 	if !c.RunsJobs {
 		return nil, jobsAreOff, nil
 	}
-	found = &batchv1.CronJob{}
-	switch err := c.live.Get(ctx, key(rollout, name), found); {
-	case apierrors.IsNotFound(err):
-		return nil, fmt.Sprintf("CronJob %q to exist", name), nil
-	case err != nil:
-		return nil, "", fmt.Errorf("cannot read CronJob %q: %w", name, err)
-	case found.Labels[v1alpha1.GateLabel] != v1alpha1.GateAllowed:
-		return nil, fmt.Sprintf("CronJob %q to have the label %s=%s", name, v1alpha1.GateLabel, v1alpha1.GateAllowed), nil
-	case !ptr.Deref(found.Spec.Suspend, false):
-		return nil, fmt.Sprintf("CronJob %q to have spec.suspend true", name), nil
-	}
-	return found, "", nil
+	return cronjobs.Read(ctx, c.live, key(rollout, name))
 }
 
 // startJob creates a gate's Job, if the CronJob allows gates to run it.
@@ -195,12 +185,7 @@ func newJob(from *batchv1.CronJob, rollout *v1alpha1.Rollout, name string) *batc
 	if seconds := job.Spec.ActiveDeadlineSeconds; seconds != nil {
 		job.Annotations[deadlineAnnotation], job.Spec.ActiveDeadlineSeconds = strconv.FormatInt(*seconds, 10), nil
 	}
-	if job.Spec.PodFailurePolicy == nil && job.Spec.PodReplacementPolicy == nil { // A node drain is not a test failure.
-		job.Spec.PodFailurePolicy = &batchv1.PodFailurePolicy{Rules: []batchv1.PodFailurePolicyRule{{
-			Action:          batchv1.PodFailurePolicyActionIgnore,
-			OnPodConditions: []batchv1.PodFailurePolicyOnPodConditionsPattern{{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue}},
-		}}}
-	}
+	cronjobs.IgnoreDisruptions(&job.Spec)
 	return job
 }
 

@@ -393,7 +393,7 @@ spec:
                     step, or use hold and approvals'
                   rule: '!has(self.analysis)'
                 - fieldPath: .jobs
-                  message: 'a CassandraRollout runs no jobs: use hold and approvals'
+                  message: 'a CassandraRollout runs no jobs as gates: use spec.jobs'
                   rule: '!has(self.jobs)'
                 - fieldPath: .approvals
                   message: 'unhealthy, irreversible, repaired and schema-frozen are
@@ -758,8 +758,8 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - fieldPath: .gates
-                          message: 'a CassandraRollout runs no jobs: use hold and
-                            approvals'
+                          message: 'a CassandraRollout runs no jobs as gates: use
+                            spec.jobs'
                           rule: '!has(self.gates) || !has(self.gates.jobs)'
                         - fieldPath: .gates
                           message: 'unhealthy, irreversible, repaired and schema-frozen
@@ -782,6 +782,104 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              jobs:
+                description: |-
+                  jobs run a command for each node, such as a snapshot before its restart. They need the chart value jobGates.enabled.
+                properties:
+                  afterRelease:
+                    description: afterRelease runs for every node of the ring, once
+                      the release has passed its last gate.
+                    properties:
+                      cronJobRef:
+                        description: |-
+                          cronJobRef names a CronJob in the ring's namespace, in the cluster of the node. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
+                        properties:
+                          name:
+                            description: name of the CronJob.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      timeout:
+                        description: timeout is how long the Job may take for one
+                          node before it fails. Defaults to 30m.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'timeout must be longer than zero: omit it for
+                            the default of 30m'
+                          rule: '!self.matches(''^[0hms]*$'')'
+                        - message: 'a duration is written as 90s, 10m or 1h30m: up
+                            to four numbers, each followed by h, m, s or ms'
+                          rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                    required:
+                    - cronJobRef
+                    type: object
+                  afterRestart:
+                    description: afterRestart runs once that node has rejoined the
+                      ring.
+                    properties:
+                      cronJobRef:
+                        description: |-
+                          cronJobRef names a CronJob in the ring's namespace, in the cluster of the node. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
+                        properties:
+                          name:
+                            description: name of the CronJob.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      timeout:
+                        description: timeout is how long the Job may take for one
+                          node before it fails. Defaults to 30m.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'timeout must be longer than zero: omit it for
+                            the default of 30m'
+                          rule: '!self.matches(''^[0hms]*$'')'
+                        - message: 'a duration is written as 90s, 10m or 1h30m: up
+                            to four numbers, each followed by h, m, s or ms'
+                          rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                    required:
+                    - cronJobRef
+                    type: object
+                  beforeRestart:
+                    description: beforeRestart runs before a node restarts to get
+                      the new template, unless the node is down.
+                    properties:
+                      cronJobRef:
+                        description: |-
+                          cronJobRef names a CronJob in the ring's namespace, in the cluster of the node. The CronJob must opt in with spec.suspend: true and the label weir.dev/gate: "true".
+                        properties:
+                          name:
+                            description: name of the CronJob.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        type: object
+                      timeout:
+                        description: timeout is how long the Job may take for one
+                          node before it fails. Defaults to 30m.
+                        maxLength: 24
+                        type: string
+                        x-kubernetes-validations:
+                        - message: 'timeout must be longer than zero: omit it for
+                            the default of 30m'
+                          rule: '!self.matches(''^[0hms]*$'')'
+                        - message: 'a duration is written as 90s, 10m or 1h30m: up
+                            to four numbers, each followed by h, m, s or ms'
+                          rule: self.matches('^([0-9]{1,5}(h|m|s|ms)){1,4}$')
+                    required:
+                    - cronJobRef
+                    type: object
+                type: object
               notifications:
                 description: |-
                   notifications lists the Channels that report releases. Defaults to the cluster's default Channels.
@@ -1104,7 +1202,7 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - fieldPath: .gates
-                    message: 'a CassandraRollout runs no jobs: use hold and approvals'
+                    message: 'a CassandraRollout runs no jobs as gates: use spec.jobs'
                     rule: '!has(self.gates) || !has(self.gates.jobs)'
                   - fieldPath: .gates
                     message: 'unhealthy, irreversible, repaired and schema-frozen
@@ -2148,6 +2246,64 @@ spec:
                 maxItems: 1000
                 type: array
                 x-kubernetes-list-type: atomic
+              jobs:
+                description: jobs lists the Jobs of spec.jobs that are due, in the
+                  order in which they run.
+                items:
+                  description: NodeJobStatus is a Job that a release owes a node.
+                  properties:
+                    failureTime:
+                      description: failureTime is when Weir saw the Job fail.
+                      format: date-time
+                      type: string
+                    message:
+                      description: message says why.
+                      maxLength: 256
+                      type: string
+                    moment:
+                      description: moment names the field of spec.jobs.
+                      enum:
+                      - beforeRestart
+                      - afterRestart
+                      - afterRelease
+                      type: string
+                    name:
+                      description: name of the Job.
+                      maxLength: 63
+                      type: string
+                    pod:
+                      description: pod of the node.
+                      properties:
+                        datacenter:
+                          description: datacenter of a Cassandra node.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: name of the pod.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    revision:
+                      description: revision is the template that the release brings
+                        to the node.
+                      maxLength: 253
+                      type: string
+                    state:
+                      description: state is unset until it is the Job's turn.
+                      enum:
+                      - Running
+                      - Succeeded
+                      - Failed
+                      type: string
+                  required:
+                  - moment
+                  - pod
+                  type: object
+                maxItems: 2000
+                type: array
+                x-kubernetes-list-type: atomic
               nodes:
                 description: |-
                   nodes lists the nodes in the terms of nodetool status, as of the last status update. It is informational.
@@ -2740,6 +2896,10 @@ spec:
                       failedRevision is the version that was rolled back. Weir does not retry it automatically, unless recheck finds an outage.
                     maxLength: 63
                     type: string
+                  finishing:
+                    description: finishing is true once the release has passed its
+                      last gate, and only spec.jobs.afterRelease is left.
+                    type: boolean
                   formats:
                     description: |-
                       formats lists the SSTable formats in the ring when the release began. A node that writes another format cannot be rolled back.

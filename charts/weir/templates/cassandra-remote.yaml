@@ -37,6 +37,15 @@ rules:
   - apiGroups: [weir.dev]
     resources: [cassandrarollouts]
     verbs: [get]
+  {{- if include "weir.jobGates" . }}
+  # The Jobs for each node run in the node's cluster.
+  - apiGroups: [batch]
+    resources: [cronjobs]
+    verbs: [get]
+  - apiGroups: [batch]
+    resources: [jobs]
+    verbs: [get, create]
+  {{- end }}
   {{- if .Values.cassandra.remotePortForward }}
   - apiGroups: [""]
     resources: [pods/portforward]

@@ -62,6 +62,19 @@ func nodetool(version string, args []string) error {
 	return java(jars, append([]string{"-Duser.home=" + jars, "org.apache.cassandra.tools.NodeTool"}, args...)...).Run()
 }
 
+// remoteNodetool runs nodetool for the node with an address. JMX listens on the loopback address that all pods share,
+// so each node publishes its own port.
+func remoteNodetool(address string, args []string) error {
+	port, err := os.ReadFile(jmxFile(os.Getenv("DATA"), address)) //nolint:gosec // The pod spec is trusted test input.
+	if err != nil {
+		return fmt.Errorf("cannot find the JMX port of %s: %w", address, err)
+	}
+
+	return nodetool(os.Getenv("VERSION"), append([]string{"--port", string(port)}, args...))
+}
+
+func jmxFile(ring, address string) string { return filepath.Join(ring, "jmx-"+address) }
+
 // lowCPUFlags let nine nodes share two cores.
 var lowCPUFlags = []string{
 	"-Dcassandra.available_processors=1",
@@ -109,6 +122,9 @@ func (n *node) command() (*exec.Cmd, error) {
 	}
 	if n.jmxPort != "" {
 		args = append(args, "-Dcassandra.jmx.local.port="+n.jmxPort)
+		if err := os.WriteFile(jmxFile(n.ring, n.ip), []byte(n.jmxPort), 0o600); err != nil {
+			return nil, fmt.Errorf("cannot publish the JMX port: %w", err)
+		}
 	} else {
 		args = append(args, "-Dorg.apache.cassandra.disable_mbean_registration=true")
 	}

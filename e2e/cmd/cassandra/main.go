@@ -22,7 +22,8 @@
 // A recreated pod gets a new address, so a fixed seed list would not work. Instead, each node writes its
 // address to a file and uses the other reachable nodes as seeds.
 //
-// With the arguments `nodetool VERSION ARGS...` it runs that version's nodetool instead.
+// With the arguments `nodetool VERSION ARGS...` it runs that version's nodetool instead. In a pod, the arguments
+// `nodetool --host ADDRESS ARGS...` do that for the node with this address, which needs DATA.
 package main
 
 import (
@@ -42,9 +43,12 @@ import (
 
 func main() {
 	var err error
-	if len(os.Args) > 2 && os.Args[1] == "nodetool" {
+	switch isNodetool := len(os.Args) > 3 && os.Args[1] == "nodetool"; {
+	case isNodetool && os.Args[2] == "--host":
+		err = remoteNodetool(os.Args[3], os.Args[4:])
+	case isNodetool:
 		err = nodetool(os.Args[2], os.Args[3:])
-	} else {
+	default:
 		err = run(os.Getenv)
 	}
 	if err != nil {

@@ -41,13 +41,22 @@ func (r *Ring) driver(n Node) *gocql.ClusterConfig {
 	return config
 }
 
-// Query runs statements on one node at consistency ALL, and returns the rows of the last one.
-func (r *Ring) Query(ctx context.Context, n Node, statements ...string) (rows []map[string]any, err error) {
+// ConnectTo opens a session with one node, at consistency ALL.
+func (r *Ring) ConnectTo(n Node) (*gocql.Session, error) {
 	config := r.driver(n)
 	config.HostFilter, config.Consistency = gocql.WhiteListHostFilter(n.Status.PodIP), gocql.All
 	session, err := config.CreateSession()
 	if err != nil {
 		return nil, fmt.Errorf("cannot connect to %s: %w", n.ID(), err)
+	}
+	return session, nil
+}
+
+// Query runs statements on one node at consistency ALL, and returns the rows of the last one.
+func (r *Ring) Query(ctx context.Context, n Node, statements ...string) (rows []map[string]any, err error) {
+	session, err := r.ConnectTo(n)
+	if err != nil {
+		return nil, err
 	}
 	defer session.Close()
 	for _, statement := range statements {

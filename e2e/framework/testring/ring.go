@@ -92,7 +92,7 @@ func Up(ctx context.Context, layout Layout) (*Ring, error) {
 		return nil, err
 	}
 	var r *Ring
-	environment, err := framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true})
+	environment, err := framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true, JobGates: true})
 	if err == nil {
 		r, err = New(ctx, environment, layout)
 	}
@@ -144,6 +144,7 @@ func (r *Ring) install(ctx context.Context) error {
 		}
 		if dc.Region != "" {
 			values := map[string]any{"replicas": 0, "cassandra": map[string]any{"remoteAccess": true, "remoteNamespaces": []any{Namespace}, "remotePortForward": true}}
+			values["jobGates"] = map[string]any{"enabled": true}
 			if err := chart.Install(ctx, c.Admin, chart.InstallOptions{Values: values}); err != nil {
 				return fmt.Errorf("cannot install the chart in region %s: %w", dc.Region, err)
 			}

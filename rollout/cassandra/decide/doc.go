@@ -41,6 +41,7 @@
 //	progressing.go  choosing the next datacenter and node
 //	steps.go        steps, gates and analysis
 //	passed.go       the gates that a release has passed, and edits of them
+//	jobs.go         the Jobs for each node
 //	between.go      the gates between datacenters
 //	updates.go      what each datacenter got last, in any release
 //	withdrawn.go    changes that an earlier datacenter no longer has

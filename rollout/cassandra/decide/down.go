@@ -206,6 +206,7 @@ func (d *decider) restart(n *node, purpose v1alpha1.RestartPurpose, revision str
 			d.event(EventWarning, "RepairInterrupted", "Restart", n.title()+" restarts during a repair. That repair will fail and has to run again")
 		}
 		if updates(&r) {
+			d.useUpPreparation(n)
 			d.recordFallback(n)
 			d.setLoad(n, r.Load)
 		}

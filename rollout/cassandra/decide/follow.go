@@ -258,6 +258,7 @@ func (d *decider) completeRestart(n *node, r *v1alpha1.RestartingNode) bool {
 	if isUpdate {
 		d.editUpdate(n.set.Datacenter).RejoinTime = gate.Second(d.in.Now)
 		d.setLoad(n, d.fact(n).Load)
+		d.queueJob(n, v1alpha1.AfterRestart)
 	}
 	if f := d.fact(n); hasMissedWrites(f, since.Time) {
 		d.markDown(v1alpha1.DownNode{Datacenter: n.set.Datacenter, Pod: n.name, Since: since, MissedWrites: true})

@@ -175,7 +175,7 @@ func updates(r *v1alpha1.RestartingNode) bool {
 // applyCommands applies retries, aborts and rejections to a release that is under way.
 func (d *decider) applyCommands() {
 	// An earlier retry may have come when there was nothing to retry.
-	if a := d.approvals.LatestCommand(v1alpha1.ActionRetry); a != nil && d.retryNode(a.CreationTimestamp.Time) {
+	if a := d.approvals.LatestCommand(v1alpha1.ActionRetry); a != nil && d.retry(a.CreationTimestamp.Time) {
 		r := &d.edit().Release
 		r.Number++ // A new release number allows another retry.
 		r.Command = gate.CommandOf(a)
@@ -196,6 +196,15 @@ func (d *decider) applyCommands() {
 	if a := d.approvals.Rejection(0); a != nil {
 		d.abort(a, fmt.Sprintf("gate %s was rejected by %s", a.Spec.Gate, a.Spec.Approver.Username))
 	}
+}
+
+// retry tries a node or a Job again, and reports whether there was one at the time of the request.
+func (d *decider) retry(asked time.Time) bool {
+	if d.retryNode(asked) {
+		return true
+	}
+
+	return d.stage() == v1alpha1.StageProgressing && d.retryJob(asked)
 }
 
 // retryNode replaces the pod of a node that has not come back, or accepts a node that came back with a

@@ -48,6 +48,7 @@ func (d *decider) begin() {
 	number, formats := st.Release.Number+1, st.Release.Formats
 	st.Release = v1alpha1.CassandraReleaseStatus{Formats: formats, MajorVersion: st.Release.MajorVersion}
 	st.Release.QueuedRevision = d.queued
+	d.resetJobs()
 	r := &st.Release
 	r.Number, r.Stage, r.StartTime = number, v1alpha1.StageProgressing, gate.Second(d.in.Now)
 	if s := d.changedSet(""); s != nil {
@@ -136,7 +137,8 @@ func (d *decider) becomeIdle() {
 	r := &st.Release
 	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
 	r.MajorVersion, r.Passed = 0, nil
-	st.FailedRollback = nil
+	st.FailedRollback, r.Finishing = nil, false
+	d.removeJobs(func(j v1alpha1.NodeJobStatus) bool { return j.State != v1alpha1.NodeJobRunning })
 	d.forgetFallbacks()
 	for i := range st.Datacenters {
 		st.Datacenters[i].GatesPending, st.Datacenters[i].Update.Acceptances = false, 0

@@ -37,8 +37,11 @@ func (d *decider) planProgressing() {
 		d.refuse()
 		return
 	case over:
-		d.finish()
-		return
+		d.queueFinalJobs()
+		if !d.hasJobsLeft() {
+			d.finish()
+			return
+		}
 	}
 	d.updateDatacenter()
 	d.noteExpedited()
@@ -62,9 +65,14 @@ func (d *decider) planProgressing() {
 	if d.st.Release.StepIndex == atEntry && !d.ensureSettled() {
 		return
 	}
-	if d.ensureHealth() && d.ensureSchemaFrozen() {
-		d.runSteps()
+	if !d.ensureHealth() || !d.ensureSchemaFrozen() || !d.ensureJobs() {
+		return
 	}
+	if d.isOver() { // Only Jobs were left.
+		d.planProgressing()
+		return
+	}
+	d.runSteps()
 }
 
 // holdFinished restores the hold on StatefulSets whose pods are all new. The release may have ended by then.
@@ -330,6 +338,9 @@ func (d *decider) restartNext(limit int) {
 			return
 		}
 		with := d.rackOf(i, limit-1)
+		if !d.prepareNodes(append([]*node{n}, with...)) {
+			return
+		}
 		d.permit()
 		if n.set.queued == "" {
 			d.editSet(n.set).Partition = new(n.ordinal - n.set.First - int32(len(with)))

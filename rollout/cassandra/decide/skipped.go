@@ -12,7 +12,7 @@ import (
 // pendingApprovals returns the approval gates of the spec that the release has yet to pass, in
 // this datacenter and in later ones. A lost region counts as done only if the release is past it.
 func (d *decider) pendingApprovals() []string {
-	if d.stage() != v1alpha1.StageProgressing {
+	if d.stage() != v1alpha1.StageProgressing || d.st.Release.Finishing {
 		return nil
 	}
 	var names []string

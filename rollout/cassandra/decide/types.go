@@ -29,6 +29,8 @@ type Input struct {
 	// Memories are what an earlier CassandraRollout has left on the StatefulSets, for the datacenters that the
 	// status lacks.
 	Memories []Memory
+	// Job is the Job that the status lists as running. It is nil if there is none, or if it could not be read.
+	Job *gate.Job
 	// Freezes keep nodes from getting a new template.
 	Freezes gate.Freezes
 	// Problems prevent restarts. They do not disable the guard.
@@ -239,6 +241,8 @@ const (
 	// EffectFree removes the label from Set, and resets the partition to 0 if every pod has the newest
 	// template. The CassandraRollout must have a deletion timestamp.
 	EffectFree EffectKind = "Free"
+	// EffectStartJob creates the Job that the status lists as running. Datacenter is that of its node.
+	EffectStartJob EffectKind = "StartJob"
 	// EffectAddFinalizer and EffectRemoveFinalizer change the CassandraRollout's finalizer.
 	EffectAddFinalizer    EffectKind = "AddFinalizer"
 	EffectRemoveFinalizer EffectKind = "RemoveFinalizer"
@@ -299,6 +303,7 @@ const (
 	WaitRegion   WaitReason = "Region"
 	WaitBack     WaitReason = "Back"
 	WaitWorkload WaitReason = "Workload"
+	WaitJob      WaitReason = "Job"
 	WaitLiveRead WaitReason = "LiveRead"
 
 	WaitNothing  WaitReason = "Nothing"

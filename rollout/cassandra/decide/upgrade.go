@@ -51,8 +51,11 @@ func (d *decider) acceptVersion(n *node) bool {
 		}
 		return false
 	}
-	return d.st.Upgrade != nil || d.freezeSchema(
-		"This release upgrades Cassandra from 4.1 to 5.0. Until all datacenters are done, do not change the schema, run repairs, or add or remove nodes. Take a snapshot now: a node that has written the new SSTable format cannot go back.")
+	message := "This release upgrades Cassandra from 4.1 to 5.0. Until all datacenters are done, do not change the schema, run repairs, or add or remove nodes."
+	if d.in.Rollout.Spec.Jobs.At(v1alpha1.BeforeRestart) == nil {
+		message += " Take a snapshot now: a node that has written the new SSTable format cannot go back."
+	}
+	return d.st.Upgrade != nil || d.freezeSchema(message)
 }
 
 // freezeSchema requests approval of a schema freeze. Once approved, it records the schemas and returns true.
@@ -106,7 +109,7 @@ func (d *decider) endUpgrade() {
 	message := fmt.Sprintf("All nodes run Cassandra %d. You can change the schema, run repairs, and add or remove nodes again.", highest)
 	if old := d.in.Ring.WithOldFormats(); len(old) > 0 {
 		message += " Run nodetool upgradesstables on the nodes with SSTables in an old format: " + words.List(old, 12) + "."
-	} else if highest == upgradeTo {
+	} else if highest == upgradeTo && d.in.Rollout.Spec.Jobs.At(v1alpha1.AfterRelease) == nil {
 		message += " Run nodetool upgradesstables on each node once storage_compatibility_mode is no longer CASSANDRA_4."
 	}
 	d.event(EventNormal, "SchemaFreezeEnded", "Release", message)

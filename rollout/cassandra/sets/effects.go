@@ -24,6 +24,7 @@ var performers = map[decide.EffectKind]func(*cluster, context.Context, *v1alpha1
 	decide.EffectDeletePod:   (*cluster).deletePod,
 	decide.EffectSetRevision: (*cluster).setRevision,
 	decide.EffectFree:        (*cluster).free,
+	decide.EffectStartJob:    (*cluster).startJob,
 	EffectUnhold:             (*cluster).unhold,
 }
 

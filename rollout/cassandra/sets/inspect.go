@@ -39,6 +39,9 @@ func (c *Client) Inspect(ctx context.Context, owner *v1alpha1.CassandraRollout, 
 			err = in.live.List(ctx, budgets, client.InNamespace(owner.Namespace))
 		}
 		out.Budgets[set.Datacenter] = budgets.Items
+		if err == nil {
+			out.Problems = append(out.Problems, in.inspectJobs(ctx, owner, set.Datacenter)...)
+		}
 		switch {
 		case err != nil:
 			out.Problems = append(out.Problems, fmt.Sprintf("Weir cannot list the PodDisruptionBudgets of datacenter %s: %s.", set.Datacenter, err))

@@ -42,6 +42,7 @@
 //	K27  W  a value that one datacenter had first enters another only through spec.between, in any order, and
 //	        not once the first has withdrawn it, whatever was pushed along with it
 //	K28  W  nor while the nodes of the first show three crashes or lack their data, also after a rename
+//	K29  W  Jobs run one at a time, and succeed before a node's update and before the promotion
 //	F1   W  in a Freeze, no first node gets new templates, unless a user has expedited the release
 //	F2   W  in a Freeze of all progress, no further node does
 //	F3   W  a frozen or failed push neither ends nor stops a release under way whose nodes can go back

@@ -162,6 +162,9 @@ type environment struct {
 	hasTask bool
 	// memories is what a renamed CassandraRollout has left on the StatefulSets.
 	memories []decide.Memory
+	// jobs are the Jobs that Weir has created. failsNextJob makes the next one fail.
+	jobs         []job
+	failsNextJob bool
 	// freezes says what a Freeze forbids. Only a user ends it.
 	freezes gate.Freezes
 
@@ -366,6 +369,8 @@ type Config struct {
 	Fields bool
 	// FollowsFields enables K27 and K28, which need pushes that Weir sees one by one.
 	FollowsFields bool
+	// Jobs sets all of spec.jobs.
+	Jobs bool
 	// Fast speeds up the simulation, mostly in the recovery phase. It skips polls that cannot find
 	// anything new, and runs Kubernetes without waiting for Weir.
 	Fast bool
@@ -386,6 +391,9 @@ const (
 
 func (c *Config) spec() v1alpha1.CassandraRolloutSpec {
 	spec := v1alpha1.CassandraRolloutSpec{Steps: c.Steps, Between: c.Between, PauseAfterNode: c.Pause, ProgressDeadline: c.Deadline}
+	if c.Jobs {
+		spec.Jobs = allJobs
+	}
 	if c.ByRack {
 		spec.RestartBy = v1alpha1.RestartByRack
 	}

@@ -21,6 +21,7 @@ func harmConfig(r *rand.Rand) Config {
 	cfg := everydayConfig(r)
 	cfg.IsChangeGood, cfg.Operator = false, false
 	cfg.Fields, cfg.FollowsFields = r.IntN(2) == 0, true
+	cfg.Jobs = r.IntN(4) == 0
 	cfg.Between = &v1alpha1.Gates{Hold: "20m"}
 	if r.IntN(2) == 0 {
 		cfg.Between.Approvals = approvalGate("next").Approvals
@@ -97,6 +98,7 @@ func (env *environment) harm() {
 	case n == 17:
 		env.createApproval(v1alpha1.ActionAbort, "", "alice")
 	case n == 18:
+		env.failsNextJob = env.Chance(1, 2)
 		env.createApproval(v1alpha1.ActionRetry, "", "alice")
 	case n == 19:
 		env.loseData(node)

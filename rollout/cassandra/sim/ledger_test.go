@@ -245,6 +245,7 @@ func (env *environment) recorded(s *reconciler, old, now *v1alpha1.CassandraRoll
 	env.checkVerdict(s, old, now)
 	env.checkBetween(s, now, begins && r.Purpose == v1alpha1.RestartUpdate)
 	env.checkUptime(s, old, now, begins && r.Purpose == v1alpha1.RestartUpdate)
+	env.checkJobs(s, old, now, begins && r.Purpose == v1alpha1.RestartUpdate)
 	env.checkData(s, old, now, begins)
 	env.checkRejection(s, now, begins && r.Purpose == v1alpha1.RestartRollback)
 	env.checkRunning(s, old, now)

@@ -216,7 +216,7 @@ func (s *reconciler) observe(o *owner, fresh bool) decide.Input {
 	return decide.Input{
 		Now: s.Clock(), Fresh: fresh, Rollout: &o.CassandraRollout, Sets: s.sets[:count], Ring: s.ring,
 		Approvals: *env.approvals.At(s.View[kindApprovals]), Problems: env.problems(s.sets[:count]), Verdict: s.analyze(o),
-		Freezes: env.freezes, LastWait: s.wait, Memories: env.memories,
+		Freezes: env.freezes, LastWait: s.wait, Memories: env.memories, Job: env.readJob(&o.Status),
 	}
 }
 
@@ -264,7 +264,7 @@ func (s *reconciler) Check() bool {
 // meets reports whether the preconditions of e hold, and saves the object's resourceVersion.
 func (s *reconciler) meets(e *decide.Effect) bool {
 	env := s.env
-	if e.Kind == decide.EffectAddFinalizer || e.Kind == decide.EffectRemoveFinalizer {
+	if e.Kind == decide.EffectAddFinalizer || e.Kind == decide.EffectRemoveFinalizer || e.Kind == decide.EffectStartJob {
 		return true
 	}
 	i := env.setOf(e.Datacenter, e.Set)
@@ -335,6 +335,10 @@ func (s *reconciler) write(e *decide.Effect) bool {
 	switch e.Kind {
 	case decide.EffectAddFinalizer, decide.EffectRemoveFinalizer:
 		return s.writeFinalizer(e.Kind == decide.EffectAddFinalizer)
+	case decide.EffectStartJob:
+		env.startJob(s)
+		s.WakeLive() // The reconciler polls the Job.
+		return true
 	case decide.EffectDeletePod, decide.EffectFencePod:
 		node := env.nodeOf(e.Datacenter, e.Pod)
 		p := &env.pods.Live()[node]

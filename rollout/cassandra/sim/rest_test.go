@@ -92,7 +92,7 @@ func (env *environment) isTrue(why *v1alpha1.WaitStatus) bool {
 	case v1alpha1.WaitProblem:
 		return env.isStopped() && env.exempt(restStopped) || env.hasTask && env.exempt(restTask)
 	case v1alpha1.WaitRing, v1alpha1.WaitHeld, v1alpha1.WaitBack:
-		return env.exempt(env.trouble(why))
+		return why.Obstacle.Type == "" && env.hasFailedJob() || env.exempt(env.trouble(why))
 	default:
 		return false
 	}

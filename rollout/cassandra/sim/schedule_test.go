@@ -32,6 +32,7 @@ func runWith(seed uint64, mutant Mutant, trace, relabels bool) (faults.Result, *
 	all := seed%16 == 15 // These schedules have Freezes too.
 	cfg.Operator, cfg.SharedConfig, cfg.Edits = all || seed%8 == 1, all || seed%8 == 2, all || seed%8 == 5
 	cfg.LateFaults = (all || seed%4 == 3 || seed%32 == 1) && !slices.Contains(failedSeeds, seed)
+	cfg.Jobs = seed%8 == 4 && !slices.Contains(failedSeeds, seed)
 	env := newEnvironment(seed, cfg)
 	env.randomRates(r)
 	if trace {

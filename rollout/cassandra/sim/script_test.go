@@ -171,6 +171,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"wake":         func(arg func(int) string) { s.wake(arg(0)) },
 		"delete":       func(func(int) string) { env.remove() },
 		"rename":       func(func(int) string) { env.rename() },
+		"fail-job":     func(func(int) string) { env.failsNextJob = true },
 		"status":       func(func(int) string) { env.Log("= %s", describeWait(env.status())) },
 		"objects":      func(func(int) string) { env.Log("= %s", env.objects()) },
 	}
@@ -256,6 +257,8 @@ func (s *script) createEnv(args []string) error {
 		case "changes":
 			cfg.ChangesSidecar, cfg.Checksums = value == "sidecar", value == "checksum"
 			cfg.Fields = value == "fields"
+		case "jobs":
+			cfg.Jobs = value == "yes"
 		case "untagged":
 			cfg.Untagged = value == "yes"
 		case "analysis":
