@@ -11,7 +11,7 @@ turn = $(if $(filter all,$(ROTATION)),$(2),$(shell printf '%s\n' $(2) | awk '(NR
 SANDBOX_TESTS ?= $(shell [ $(ROTATION) != all ] && git diff --quiet $(PREVIOUS_RELEASE) -- e2e/sandbox ':!*.md' 2>/dev/null && echo no || echo yes)
 
 # The halves are about equally long if one has these scenarios alone.
-LONG_SCENARIOS := WholeRacks Regions MajorUpgrade Operator K8ssandra
+LONG_SCENARIOS := WholeRacks Regions MajorUpgrade UpgradeWithJobs Operator K8ssandra
 
 cassandra: $(if $(ALL),$(BIN)/k8ssandra-operator)
 $(BIN)/k8ssandra-operator: e2e/cmd/cassandra/build-k8ssandra.sh e2e/cmd/cassandra/copy-module.sh

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"testing"
 
+	appsv1 "k8s.io/api/apps/v1"
+
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
 	"github.com/weir-dev/weir/e2e/framework/testring"
@@ -108,6 +110,8 @@ func (f *fixture) deleteRollouts() {
 	for i := range list.Items {
 		f.AwaitGone(&list.Items[i])
 	}
+	// The next scenario must not inherit the failures of this one.
+	f.push(func(set *appsv1.StatefulSet) { delete(set.Annotations, "weir.dev/datacenter-memory") })
 }
 
 // begin hands the ring to Weir and starts the load.

@@ -139,6 +139,11 @@ func TestRegionByRegion(t *testing.T) {
 	f.ExpectRestarts(firstRegion...)
 
 	f.push(change, "us-1")
+	f.AwaitStatus("a decision", func(now *status) bool { return now.Wait.Gate == "next-region" || now.Wait.Reason == v1alpha1.WaitHeld })
+	if f.Object.Status.Wait.Reason == v1alpha1.WaitHeld { // The loads at the first restart can be from before the compaction.
+		f.expectWhy("eu-1 has less data than before its update")
+		f.weirAs(framework.Admin, 0, "approve", regexp.MustCompile(`finding-\w+`).FindString(f.weir("why")), "--yes")
+	}
 	f.AwaitStatus("the approval", func(now *status) bool {
 		if strings.Contains(now.WaitingFor, "a new template") {
 			t.Errorf("the release waits for %s", now.WaitingFor)

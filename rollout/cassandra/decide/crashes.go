@@ -118,8 +118,13 @@ func (d *decider) isCounted(c crash, last time.Time) bool {
 		return false
 	}
 
+	if last.Sub(ended) >= crashInterval || d.in.IsPruned { // An outdated CRD drops the node's record.
+		return true
+	}
+
 	own := d.updateOfNode(c.node).LastCrashTime
-	return last.Sub(ended) >= crashInterval || own != nil && !ended.After(own.Time)
+
+	return own != nil && !ended.After(own.Time)
 }
 
 // deletedByOperator returns the updated pod of n if it has just been deleted while unready, and otherwise nil.

@@ -86,6 +86,10 @@ func (d *decider) crashingOldNode() (found *node) {
 			continue
 		}
 
+		if d.fact(n).Outages < repeatedCrashes {
+			continue // Its restarts may be the failed starts of a single outage, such as a full disk.
+		}
+
 		lastCrash := n.pod.Exit.Ended
 		if n.set.Operated { // The pod that showed it is gone.
 			lastCrash = later(lastCrash, n.pod.CreatedAt)

@@ -11,6 +11,9 @@ import (
 // The fallback of a node is the template that a rollback gives it: the last one with which it rejoined. After
 // several pushes, that is not the stable template, which may even have an older major version.
 
+// maxUpdatedNodes is the maximum length of status.datacenters.updatedNodes.
+const maxUpdatedNodes = 1000
+
 // updateOfNode returns the record of the latest update of n. It has only the name if there is none.
 func (d *decider) updateOfNode(n *node) v1alpha1.UpdatedNode {
 	if dc := d.statusOfDatacenter(n.set.Datacenter); dc != nil {
@@ -22,13 +25,12 @@ func (d *decider) updateOfNode(n *node) v1alpha1.UpdatedNode {
 	return v1alpha1.UpdatedNode{Pod: n.name}
 }
 
-// setUpdateOfNode replaces the record of n, and drops those of nodes that were removed.
+// setUpdateOfNode replaces the record of n. Once the list is full, the oldest records go, which are those of
+// removed nodes.
 func (d *decider) setUpdateOfNode(n *node, u v1alpha1.UpdatedNode) {
 	dc := d.editDatacenter(n.set.Datacenter)
-	others := slices.DeleteFunc(slices.Clone(dc.UpdatedNodes), func(other v1alpha1.UpdatedNode) bool {
-		return other.Pod == n.name || d.find(dc.Name, other.Pod) == nil
-	})
-	dc.UpdatedNodes = append(others, u)
+	others := slices.DeleteFunc(slices.Clone(dc.UpdatedNodes), func(other v1alpha1.UpdatedNode) bool { return other.Pod == n.name })
+	dc.UpdatedNodes = appendLatest(others, u, maxUpdatedNodes)
 }
 
 // fallback returns the revision to which n goes back.

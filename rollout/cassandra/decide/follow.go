@@ -23,6 +23,7 @@ func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 		if r.Purpose == v1alpha1.RestartRollback {
 			d.pinRevision(n, r) // The next pod may be created at any moment.
 		}
+		d.cancelIfUnsafe(n, r)
 		d.awaitController(n.set)
 		return false
 	case n.isGone(r):
@@ -37,6 +38,18 @@ func (d *decider) followNode(r *v1alpha1.RestartingNode) bool {
 		return d.bringBack(n, r) // The process is running again and may yet succeed.
 	default:
 		return d.bringDown(n, r)
+	}
+}
+
+// cancelIfUnsafe withdraws an update that the StatefulSet controller has yet to begin, if the ring has a fault by now.
+// The controller may be down for minutes, and would then restart the node whatever has happened.
+func (d *decider) cancelIfUnsafe(n *node, r *v1alpha1.RestartingNode) {
+	if r.Purpose != v1alpha1.RestartUpdate || r.Cancelled || n.isGone(r) {
+		return
+	}
+
+	if why := d.whyStay(n, r); why != nil && !why.IsUnproven() {
+		d.cancel(n, r)
 	}
 }
 

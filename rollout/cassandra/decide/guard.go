@@ -86,6 +86,9 @@ func (d *decider) keepOld(s *Set) {
 		return
 	}
 	old := d.heldRevision(s, k.From)
+	if old == "" && d.lacksOldPod(s) {
+		old = k.From
+	}
 	// If currentRevision names a failed or reverted template that no pod has, the StatefulSet controller
 	// corrects it only when all pods are ready.
 	isUnwanted := s.CurrentRevision == k.FailedRevision || !hasNewTemplate(k) && !k.HasFailed()
@@ -119,6 +122,20 @@ func (d *decider) heldRevision(s *Set, from string) string {
 		}
 	}
 	return old
+}
+
+// lacksOldPod reports whether a node of s that was never updated waits for a pod while another is being recovered.
+// The approval of that recovery covers only the nodes in status.ill.
+func (d *decider) lacksOldPod(s *Set) bool {
+	r := d.st.Restarting
+	if r == nil || r.Purpose != v1alpha1.RestartRecovery || d.set(setOf(r.Datacenter, r.Pod)) != s {
+		return false
+	}
+
+	return slices.ContainsFunc(d.nodes, func(n node) bool {
+		isGone := n.set == s && (n.pod == nil || n.pod.Terminating)
+		return isGone && d.downEntry(&n) == nil && d.updateOfNode(&n).PreviousRevision == ""
+	})
 }
 
 // isTryingFix reports whether p has the template of its recovery restart, which a push may have superseded.
@@ -226,6 +243,9 @@ func (d *decider) retryNode(asked time.Time) bool {
 	}
 	stranded := d.strandedNode()
 	down = cmp.Or(stranded, down)
+	if d.isForeign(down.set) {
+		return true
+	}
 	if down.pod != nil && !down.pod.Ready && !down.pod.Terminating && down.set.Observed {
 		revision := down.pod.Revision
 		if k := d.statusOf(down.set); down == stranded && k.HasFailed() {

@@ -46,8 +46,8 @@ func (d *decider) markMissing(name setName, reason, why string) {
 	d.problems = append(slices.Clip(d.problems), Problem{Reason: reason, Message: fmt.Sprintf("StatefulSet %s (%s) %s", name.name, name.datacenter, why)})
 }
 
-// markScaledToZero marks a StatefulSet that was scaled to zero with an unreleased template. No admission
-// policy can refuse the scale-up, so it emits one warning, for the first such set.
+// markScaledToZero marks a StatefulSet that was scaled to zero with an unreleased template. It emits one
+// warning, for the first such set.
 func (d *decider) markScaledToZero(s *Set) {
 	warned := d.scaledToZero || d.oldCondition(v1alpha1.ConditionReleased).Reason == v1alpha1.ReasonScaledToZero
 	d.scaledToZero = true

@@ -64,6 +64,8 @@ type Fact struct {
 	// up for an hour. Unlike the restarts of a container, it outlasts a pod that an operator deletes.
 	Outages int32
 
+	// hasServed is true if the node has been up in its pod since its last outage.
+	hasServed bool
 	// late is true if the node has not answered since the previous poll. It is slow or has just died.
 	late bool
 	// back and wasBack are true if the node had rejoined in the latest and the previous poll, respectively.
@@ -239,9 +241,14 @@ func (f *Fact) countOutages(n *Node, state State, now time.Time) {
 		f.Outages = 0
 	}
 
-	isSamePod := n.UID == f.UID && !n.Terminating
-	if isSamePod && f.Ready && !n.Ready && state == Down {
+	switch {
+	case n.UID != f.UID, n.Terminating:
+		f.hasServed = state == Up
+	case state == Up:
+		f.hasServed = true
+	case f.hasServed && !n.Ready && (state == Down || f.late): // A node whose sidecar fails still answers.
 		f.Outages++
+		f.hasServed = false
 	}
 }
 

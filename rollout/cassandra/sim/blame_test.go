@@ -197,6 +197,8 @@ func TestBlame(t *testing.T) {
 		"LossAccepted":           {"soak=1h" + push + "; compact eu; settle; accept; settle", "Stable", "BBB BBB"},
 		"BothShrink":             {"soak=1h" + push + "; compact eu; compact us; settle", "Stable", "BBB BBB"},
 		"RenamedAfterLoss":       {"soak=1h" + push + loseAll + "; rename; settle", "Held", "BBB AAA"},
+		"RecreatedAfterLoss":     {"soak=1h" + push + "; delete; wait 1m" + loseAll + "; delete; settle", "Held", "BBB AAA"},
+		"RecreatedAfterCrashes":  {"soak=1h" + push + "; delete; wait 1m" + round + "; delete; settle", "Held", "BBB AAA"},
 		"RenamedAfterCrashes":    {"soak=1h" + push + round + "; rename; settle", "Held", "BBB AAA"},
 		"RenamedAfterAbort":      {"steps=100%:go" + push + "; abort; settle; rename; settle", "RolledBack", "AAA AAA"},
 		"RenamedAfterRevert":     {"soak=1h" + push + "; deploy A r1; settle; rename; settle", "Held", "AAA AAA"},

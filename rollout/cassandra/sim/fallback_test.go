@@ -62,7 +62,8 @@ func (env *environment) checkNeighbors(s *reconciler, node int) {
 	for other, at := range env.places {
 		p := &s.readPods[other]
 		isNeighbor := other != node && at.datacenter == env.places[node].datacenter && at.ordinal < int32(s.readSets[at.set].replicas)
-		if isNeighbor && p.exits >= 2 && s.Clock().Sub(p.exitedAt) < provenUptime {
+		isSameRestart := env.restartIn(&s.status, other) != nil // The quorum does not depend on the rack.
+		if isNeighbor && !isSameRestart && p.exits >= 2 && s.Clock().Sub(p.exitedAt) < provenUptime {
 			env.Violate("K26", "%s may restart, although %s has exited %d times, last %s ago",
 				env.podName(node), env.podName(other), p.exits, s.Clock().Sub(p.exitedAt))
 		}

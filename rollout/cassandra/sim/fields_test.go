@@ -74,6 +74,13 @@ func (env *environment) checkTrials(s *reconciler, node int, st *v1alpha1.Cassan
 
 	isReturn := k.Revision == k.PreviousRevision
 	for _, field := range env.changedFields(here, templateNamed(k.From), templateNamed(k.Revision)) {
+		for i := range l.trials { // Another value ends the datacenter's wait for this one.
+			t := &l.trials[i]
+			if env.cfg.Fields && t.field.Path == field.Path && t.field != field && t.datacenter != here {
+				t.followed[here] = true
+			}
+		}
+
 		at := slices.IndexFunc(l.trials, func(t trial) bool { return t.field == field })
 		if at < 0 {
 			l.trials = append(l.trials, trial{field: field, datacenter: here})
@@ -187,4 +194,18 @@ func (env *environment) rename() {
 	o.Status = v1alpha1.CassandraRolloutStatus{Record: old.Status.Record}
 	env.ledger.isRenamed = true
 	env.Log("user: renames the CassandraRollout")
+}
+
+// deleteOrRecreate is like remove, but the StatefulSets keep their memory. With remove they lose it, as when the
+// whole ring is restored from Git.
+func (env *environment) deleteOrRecreate() {
+	if o := env.owner.Live(); o.exists {
+		env.memories = decide.Memories(&o.Status)
+		env.remove()
+		return
+	}
+
+	history, failed := env.ledger.history, env.ledger.failed
+	env.remove()
+	env.ledger.history, env.ledger.failed, env.ledger.isRenamed = history, failed, true
 }

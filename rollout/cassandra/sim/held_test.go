@@ -90,3 +90,11 @@ func TestEditedConfig(t *testing.T) {
 		t.Errorf("the remedy is %q", st.Wait.Remedy)
 	}
 }
+
+// TestRecoveryKeepsOthersOld checks that a node that is evicted during the recovery of another does not get its template.
+func TestRecoveryKeepsOthersOld(t *testing.T) {
+	env := play(t, "env datacenters=1 racks=1 nodes=2 allow=yes first=go; settle; outgrow r1-0 B; deploy B; settle; drain r1-1; heal; approve unhealthy; settle")
+	if got, want := env.objects(), "r1 template B B A"; got != want {
+		t.Errorf("%s\ngot %s, want %s", env.Logged(), got, want)
+	}
+}

@@ -118,6 +118,10 @@ type release struct {
 // poll records when Weir polled the nodes.
 type poll struct {
 	at time.Time
+	// wasUnready is true if the node itself was not ready then.
+	wasUnready bool
+	// downAt is a later poll that must have shown any node that was down, or zero.
+	downAt time.Time
 	// alone is true if all other nodes were scaled away, so that none could be polled.
 	alone bool
 }
@@ -154,13 +158,15 @@ func (env *environment) checkRing(node int, by string) {
 	last := env.ledger.polls[node]
 	// A node that is down may be replaced whatever the state of the ring. This one has come up too late for any poll.
 	up := env.pods.Live()[node].changedAt
-	hasRecovered := up.After(last.at) && env.Now.Sub(up) <= ring.Normal.Answer
+	hasRecovered := (last.wasUnready || up.After(last.at)) && env.Now.Sub(up) <= ring.Normal.Answer
 	unseen := func(since time.Time, delay time.Duration) bool {
 		return (hasRecovered || last.at.Sub(since) <= delay) && env.exempt(lateFailure) || last.alone && env.exempt(requested)
 	}
 	purpose := env.restartIn(env.status(), node).Purpose
 	for i := range env.places {
-		if c := &env.nodes[i]; i != node && !c.up && !env.restartsWith(node, i) && !unseen(c.downAt, ring.Normal.Answer) {
+		c := &env.nodes[i]
+		wasSeen := last.downAt.Sub(c.downAt) > ring.Normal.Answer
+		if i != node && !c.up && !env.restartsWith(node, i) && (wasSeen || !unseen(c.downAt, ring.Normal.Answer)) {
 			env.Violate("K5", "%s takes down %s although %s was down before the last poll", by, env.podName(node), env.podName(i))
 		}
 		for j := range i {
@@ -181,7 +187,22 @@ func (env *environment) isExcused(i, node int, purpose v1alpha1.RestartPurpose) 
 
 // notePoll saves the poll behind a write that may take a node down.
 func (env *environment) notePoll(s *reconciler, node int) {
-	env.ledger.polls[node] = poll{s.answers.asked, env.isAlone(s, node)}
+	env.ledger.polls[node] = poll{at: s.answers.asked, wasUnready: !s.readPods[node].ready, alone: env.isAlone(s, node)}
+}
+
+// noteIdlePoll saves a poll after which Weir leaves an update in force that the StatefulSet controller has yet to see.
+// A fault that this poll shows is no late failure.
+func (env *environment) noteIdlePoll(s *reconciler, in *decide.Input, d *decide.Decision) {
+	r := in.Rollout.Status.Restarting
+	isIdle := in.Fresh && s.Process == env.Leader && d.Status == nil && len(in.Problems) == 0
+	if !isIdle || r == nil || r.Purpose != v1alpha1.RestartUpdate || r.Cancelled || r.WithRack {
+		return
+	}
+
+	node := env.nodeOf(r.Datacenter, r.Pod)
+	if seen := &s.readSets[env.places[node].set]; seen.observed < seen.generation && s.readPods[node].ready {
+		env.ledger.polls[node].downAt = s.answers.asked
+	}
 }
 
 // isAlone reports whether node is the only one left, is unresponsive, and is being rolled back or

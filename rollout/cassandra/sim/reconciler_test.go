@@ -103,6 +103,7 @@ func (s *reconciler) Decide(fresh bool) faults.Step {
 	s.readSets, s.readPods = *env.sets.At(s.View[kindSets]), *env.pods.At(s.View[kindPods])
 	env.checkRestartEffects(s, &d)
 	env.closeWindows(s, &in, &d)
+	env.noteIdlePoll(s, &in, &d)
 	s.decision, s.effect, s.at, s.seq = d, 0, s.View[kindOwner], o.Status.Record.Seq
 	s.WakeAt = d.WakeAt
 	if s.Process == env.Leader {

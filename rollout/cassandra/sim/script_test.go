@@ -169,7 +169,7 @@ func (s *script) acts() map[string]func(arg func(int) string) {
 		"metrics-down": func(func(int) string) { env.noMetrics = true },
 		"stop":         func(func(int) string) { s.stopped = env.Leader; env.NewLeader() },
 		"wake":         func(arg func(int) string) { s.wake(arg(0)) },
-		"delete":       func(func(int) string) { env.remove() },
+		"delete":       func(func(int) string) { env.deleteOrRecreate() },
 		"rename":       func(func(int) string) { env.rename() },
 		"fail-job":     func(func(int) string) { env.failsNextJob = true },
 		"status":       func(func(int) string) { env.Log("= %s", describeWait(env.status())) },
