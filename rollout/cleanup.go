@@ -2,6 +2,7 @@ package rollout
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -39,6 +40,7 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 	r.owners.Forget(name)
 	r.memories.forget(name)
 	r.changedConfig.Delete(name)
+	r.keptSources.forget(name)
 	if name.Name == v1alpha1.RolloutOff {
 		return reconcile.Result{}, nil // This label value opts a workload out. It names no Rollout.
 	}
@@ -61,6 +63,8 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 			return reconcile.Result{RequeueAfter: wait}, nil
 		}
 	}
+	// It comes first, because the next Rollout can take over once the label is gone. Its failure must not keep the hold.
+	keptErr := r.leaveKept(ctx, name)
 	for i := range left.workloads {
 		if err := r.forgetDeployment(ctx, name, &left.workloads[i], left.hasCanaryOf(left.workloads[i].GetUID())); err != nil {
 			return reconcile.Result{}, err
@@ -77,7 +81,8 @@ func (r *Reconciler) forget(ctx context.Context, name types.NamespacedName) (rec
 			return reconcile.Result{}, fmt.Errorf("cannot delete the routes that are left of the Rollout: %w", err)
 		}
 	}
-	return r.clean(ctx, name, &left, serves)
+	result, err := r.clean(ctx, name, &left, serves)
+	return result, errors.Join(err, keptErr)
 }
 
 // RouteOwner is a provider that creates its own routes, which can outlive their Rollout.

@@ -86,7 +86,7 @@ func (r *Reconciler) observeConfig(o *observation) {
 		return
 	}
 	if *config = last.Config(); last.of != o.configBasis() {
-		config.State = decide.ConfigUnread
+		config.State, config.IsFirstLook = decide.ConfigUnread, last.of == configBasis{}
 		return
 	}
 	last.Change.AddTo(&o.input.Target)
@@ -103,18 +103,14 @@ func (r *Reconciler) syncConfig(ctx context.Context, o *observation, d *decide.D
 	if o.rollout.DeletionTimestamp != nil && !d.NeedsConfig {
 		return time.Time{}
 	}
-	if stage == v1alpha1.StageRollingBack && (d.Status != nil || len(d.Effects) > 0 && d.Waiting.Reason != decide.WaitWrite) {
-		return r.Now().Add(time.Second) // More writes may follow at once.
+	if isRollbackWriting(o, d) {
+		return r.Now().Add(time.Second)
 	}
 	_, changed := r.changedConfig.LoadAndDelete(client.ObjectKeyFromObject(o.rollout))
 	if !changed && last.of == o.configBasis() && last.underWay == stage.UnderWay() && (last.RetryAt.IsZero() || r.Now().Before(last.RetryAt)) {
 		return last.RetryAt
 	}
-	timeout := configTimeout
-	if stage.UnderWay() {
-		timeout = urgentConfigTimeout
-	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, configTimeoutIn(stage))
 	defer cancel()
 	state := r.configMaps().Sync(ctx, o.rollout, &o.facts.Target, last.State)
 	isFirst := state.Failure() != nil && last.Failure() == nil && !last.isRetrying
@@ -127,6 +123,20 @@ func (r *Reconciler) syncConfig(ctx context.Context, o *observation, d *decide.D
 	}
 	*last = configMemory{State: state, of: o.configBasis(), underWay: stage.UnderWay()}
 	return r.Now()
+}
+
+// isRollbackWriting reports whether a decision has written for a rollback, so that more writes may follow at once.
+func isRollbackWriting(o *observation, d *decide.Decision) bool {
+	hasWritten := d.Status != nil || len(d.Effects) > 0 && d.Waiting.Reason != decide.WaitWrite
+	return hasWritten && o.rollout.Status.Release.Stage == v1alpha1.StageRollingBack
+}
+
+func configTimeoutIn(stage v1alpha1.Stage) time.Duration {
+	if stage.UnderWay() {
+		return urgentConfigTimeout
+	}
+
+	return configTimeout
 }
 
 func (r *Reconciler) configMaps() configmaps.Client {
@@ -148,7 +158,7 @@ func (r *Reconciler) ConfigMapChanged(ctx context.Context, changed client.Object
 			r.changedConfig.Store(names[len(names)-1], true)
 		}
 	}
-	return names, nil
+	return append(names, r.keptSources.changed(changed)...), nil
 }
 
 // leaveConfig removes the stamp in memory from a typed workload that is losing its Rollout, or warns that it stays.

@@ -38,6 +38,8 @@ type cluster struct {
 	watch   func(client.Object)
 	// lacksPolicy is true if pods are not pointed at the copies.
 	lacksPolicy bool
+	// isDeleting is true while watch gets a deleted object.
+	isDeleting bool
 }
 
 func must[T any](v T, err error) T {
@@ -70,6 +72,8 @@ func (c *cluster) Patch(gvr schema.GroupVersionResource, obj runtime.Object, ns 
 
 func (c *cluster) Delete(gvr schema.GroupVersionResource, ns, name string, _ ...metav1.DeleteOptions) error {
 	defer delete(c.objects, gvr.Resource+"/"+name)
+	c.isDeleting = true
+	defer func() { c.isDeleting = false }()
 	return c.mirror(gvr, c.objects[gvr.Resource+"/"+name], c.ObjectTracker.Delete(gvr, ns, name))
 }
 
@@ -139,8 +143,26 @@ func (c *cluster) newPod(name string, t *corev1.PodTemplateSpec, owners []metav1
 		if ref := from.ConfigMapRef; ref != nil && !c.lacksPolicy && slices.Contains(strings.Split(t.Annotations[v1alpha1.ConfigMapsAnnotation], ","), ref.Name) {
 			ref.Name += "-" + t.Labels[v1alpha1.ConfigLabel]
 		}
+		if ref := from.ConfigMapRef; ref != nil && !c.lacksPolicy && c.keptFor(pod)[ref.Name].UseCopy {
+			ref.Name += "-" + c.keptFor(pod)[ref.Name].Hash
+		}
 	}
 	return pod
+}
+
+// keptFor returns what the policy weir-config-kept finds for a pod.
+func (c *cluster) keptFor(pod *corev1.Pod) map[string]v1alpha1.KeptConfigMap {
+	owner := metav1.GetControllerOf(pod)
+	for _, index := range stored[*v1alpha1.ConfigIndex](c) {
+		for _, workload := range index.Workloads {
+			kept := workload.Revisions[cmp.Or(pod.Labels[template.HashLabel], pod.Labels[appsv1.StatefulSetRevisionLabel])]
+			if owner != nil && (kept.Owner == "" || kept.Owner == owner.UID || strings.HasSuffix(owner.Name, "-weir-restart")) {
+				return kept.ConfigMaps
+			}
+		}
+	}
+
+	return nil
 }
 
 // runControllers runs Kubernetes's controllers until they have nothing left to do.

@@ -12,6 +12,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -67,7 +68,7 @@ func newVersioned(t *testing.T, kind string) *versioned {
 	v.cluster = &cluster{
 		ObjectTracker: clienttesting.NewObjectTracker(scheme, serializer.NewCodecFactory(scheme).UniversalDecoder()), scheme: scheme, objects: map[string]client.Object{},
 		watch: func(o client.Object) {
-			if _, ok := o.(*corev1.ConfigMap); ok {
+			if _, ok := o.(*corev1.ConfigMap); ok && (v.isDeleting || !IsKeptCopy(o)) {
 				v.changed = append(v.changed, o)
 			}
 		},
@@ -128,7 +129,7 @@ func (v *versioned) connection() interceptor.Funcs {
 		switch kind := fmt.Sprintf("%T %s", obj, obj.GetObjectKind().GroupVersionKind().Kind); {
 		case v.isDead:
 			return errKilled
-		case strings.Contains(kind, "ConfigMap"):
+		case strings.Contains(kind, "ConfigMap"), strings.Contains(kind, "ConfigIndex"):
 			v.configRequests++
 		case strings.Contains(kind, "Secret"):
 			v.secretRequests++
@@ -150,6 +151,9 @@ func (v *versioned) connection() interceptor.Funcs {
 			return send(o, func() error { return c.List(ctx, o, opts...) })
 		},
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
+			if _, ok := o.(*corev1.Secret); ok && v.objects["secrets/"+o.GetName()] != nil { // The fake accepts any dry run.
+				return apierrors.NewAlreadyExists(corev1.Resource("secrets"), o.GetName())
+			}
 			return write(o, func() error { return c.Create(ctx, o, opts...) })
 		},
 		Update: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.UpdateOption) error {
@@ -265,7 +269,10 @@ func (v *versioned) answer(action v1alpha1.ApprovalAction) {
 
 // contentOf returns the values with which a pod starts, or "missing" if it cannot.
 func (v *versioned) contentOf(pod *corev1.Pod) (content string) {
-	for _, from := range pod.Spec.Containers[0].EnvFrom[:2] {
+	for _, from := range pod.Spec.Containers[0].EnvFrom {
+		if from.ConfigMapRef == nil {
+			continue
+		}
 		if c, ok := v.objects["configmaps/"+from.ConfigMapRef.Name].(*corev1.ConfigMap); ok {
 			content += c.Data["MODE"]
 		} else if from.ConfigMapRef.Optional == nil {

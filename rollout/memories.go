@@ -39,6 +39,8 @@ type memory struct {
 	unrecorded *unrecorded
 	// config is the last sync of the versioned ConfigMaps.
 	config configMemory
+	// kept is the last sync of the configuration that is kept with each version.
+	kept keepMemory
 }
 
 // of returns the memory of a Rollout. Only that Rollout's reconcile may use it.

@@ -106,6 +106,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	r.observeFreezes(ctx, o)
 	r.observePredecessors(ctx, o)
 	r.observeConfig(o)
+	r.observeKept(o)
 	o.input.IsPruned = r.owners.IsPruned(types.NamespacedName{Namespace: rollout.Namespace, Name: rollout.Name})
 	return o
 }

@@ -115,7 +115,7 @@ type Reconciler struct {
 	ReadyWhen v1alpha1.ReadyWhen
 	// StatefulSets is true if Rollouts may release StatefulSets.
 	StatefulSets bool
-	// VersionedConfigMaps is true if Rollouts may version ConfigMaps. A watch must then call ConfigMapChanged.
+	// VersionedConfigMaps is true if Weir may read and copy ConfigMaps. A watch must then call ConfigMapChanged.
 	VersionedConfigMaps bool
 	// Term identifies this process. It changes with every restart.
 	Term string
@@ -128,6 +128,7 @@ type Reconciler struct {
 	seen sync.Map
 	// changedConfig contains the name of each Rollout whose ConfigMaps have changed since they were read.
 	changedConfig sync.Map
+	keptSources   sourceWatches
 	// needLive contains the name of each Rollout that ReadLive was called for since the last reconcile.
 	needLive sync.Map
 }
@@ -222,7 +223,8 @@ func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decisio
 		return d, errors.Join(err, recordErr)
 	}
 	syncAt := r.syncConfig(ctx, o, &d)
-	d.PollAt = tally.Earlier(d.PollAt, syncAt)
+	keepAt := r.syncKept(ctx, o, &d)
+	d.PollAt = tally.Earlier(d.PollAt, tally.Earlier(syncAt, keepAt))
 	return d, err
 }
 

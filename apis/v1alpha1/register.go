@@ -19,6 +19,7 @@ func AddToScheme(s *runtime.Scheme) error {
 		&ClusterAnalysisTemplate{}, &ClusterAnalysisTemplateList{},
 		&MetricSource{}, &MetricSourceList{},
 		&Approval{}, &ApprovalList{},
+		&ConfigIndex{}, &ConfigIndexList{},
 		&Channel{}, &ChannelList{},
 		&CassandraRollout{}, &CassandraRolloutList{},
 		&RemoteCluster{}, &RemoteClusterList{},

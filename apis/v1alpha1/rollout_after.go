@@ -67,6 +67,7 @@ type WatchStatus struct {
 
 // ConditionDegraded is True while a service lacks most of its pods, or while users get a stable
 // version that a release has shown to fail, or that does clearly worse than before its promotion.
+// It is also True while new stable pods would lack their version's configuration.
 // Otherwise it is present only while Weir watches the metrics of a promoted version.
 const ConditionDegraded = "Degraded"
 
@@ -78,4 +79,5 @@ const (
 	ReasonPodsFailing     = "PodsFailing"
 	ReasonPodsUnavailable = "PodsUnavailable"
 	ReasonStableFailing   = "StableFailing"
+	ReasonConfigLost      = "ConfigLost"
 )

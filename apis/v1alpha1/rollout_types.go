@@ -142,10 +142,19 @@ type RolloutSpec struct {
 	// +optional
 	OnNewVersion NewVersionPolicy `json:"onNewVersion,omitempty"`
 
-	// versionedConfigMaps names the ConfigMaps of the pod template whose content belongs to a
-	// version. A change of their content is released and rolled back like a new image. A trailing
-	// * matches any suffix, such as a hash. It needs the chart's value versionedConfigMaps.enabled
-	// and MutatingAdmissionPolicy.
+	// sharedConfig names ConfigMaps and Secrets that all versions share, although the pod template
+	// has a checksum or their names have a hash. Weir does not keep their content with a version. A
+	// trailing * matches any suffix, so "*" alone turns that off for the workload.
+	// +optional
+	// +listType=set
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MaxLength=253
+	// +kubebuilder:validation:items:XValidation:rule="self.matches('^([a-z0-9*]|[a-z0-9][-.a-z0-9]*[a-z0-9*])$')",message="must be the name of a ConfigMap or Secret, its beginning followed by *, or only *"
+	SharedConfig []string `json:"sharedConfig,omitempty"`
+
+	// versionedConfigMaps names ConfigMaps of the pod template whose edits start a release, even
+	// without a checksum in the template. A trailing * matches any suffix. It needs
+	// MutatingAdmissionPolicy.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=32

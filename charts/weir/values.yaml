@@ -52,11 +52,12 @@ remoteReader:
 jobGates:
   enabled: false
 
-# Set to true to allow spec.versionedConfigMaps in Rollouts. The controller can then read
-# all ConfigMaps in its namespaces, and create and delete its own copies. It has no effect
-# without MutatingAdmissionPolicy.
+# Keeps ConfigMaps with the version that they belong to (see docs/workloads/configmaps.md).
+# For that, the controller can read all ConfigMaps in its namespaces, create and delete its
+# own copies, and find out whether a Secret exists. Without MutatingAdmissionPolicy, it only
+# reports what the stable version has lost.
 versionedConfigMaps:
-  enabled: false
+  enabled: true
 
 # The default of spec.readyWhen of Rollouts. With Started, a Rollout is ready during a
 # release. With Promoted, Helm, Argo CD and Flux wait for the promotion (see

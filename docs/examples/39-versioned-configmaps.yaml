@@ -1,8 +1,8 @@
 # A change of configuration goes through the steps like a new image, and a rollback brings the
-# old content back. ConfigMaps that are not listed stay live, and so do all Secrets.
+# old content back. A ConfigMap with a checksum in the pod template needs no such list.
 #
-# Presumes a Deployment named shop whose pods use these ConfigMaps, a Service of that name, a
-# cluster with MutatingAdmissionPolicy, and the chart's value versionedConfigMaps.enabled.
+# Presumes a Deployment named shop whose pods use these ConfigMaps, a Service of that name, and
+# a cluster with MutatingAdmissionPolicy.
 apiVersion: weir.dev/v1alpha1
 kind: Rollout
 metadata:

@@ -68,7 +68,7 @@ type Options struct {
 	GatewaySignals bool
 	// JobGates lets steps run Jobs.
 	JobGates bool
-	// VersionedConfigMaps lets Rollouts version their ConfigMaps.
+	// VersionedConfigMaps lets Rollouts version their ConfigMaps before an upgrade. Today's chart does by default.
 	VersionedConfigMaps bool
 	// ALB lets Weir write the Ingresses of the AWS Load Balancer Controller.
 	ALB bool
@@ -106,9 +106,6 @@ func (o Options) values() map[string]any {
 	}
 	if o.JobGates {
 		values["jobGates"] = map[string]any{"enabled": true}
-	}
-	if o.VersionedConfigMaps {
-		values["versionedConfigMaps"] = map[string]any{"enabled": true}
 	}
 	if o.ALB {
 		values["alb"] = true
@@ -177,9 +174,6 @@ func NewEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Environment
 	}
 	if opts.JobGates {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--job-gates")
-	}
-	if opts.VersionedConfigMaps {
-		opts.ControllerArgs = append(opts.ControllerArgs, "--versioned-config-maps")
 	}
 	if opts.ALB {
 		opts.ControllerArgs = append(opts.ControllerArgs, "--alb")

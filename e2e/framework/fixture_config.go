@@ -82,6 +82,26 @@ func (f *Fixture) AwaitVersioned() (r *v1alpha1.Rollout) {
 	return r
 }
 
+// AwaitKept waits until Weir has recorded the ConfigMaps of a revision.
+func (f *Fixture) AwaitKept(revision string) {
+	f.T.Helper()
+
+	f.Eventually("the ConfigMaps of revision "+revision+" to be kept", func(ctx context.Context) error {
+		var index v1alpha1.ConfigIndex
+		if err := f.Admin.Get(ctx, f.Key(v1alpha1.ConfigIndexName), &index); err != nil {
+			return err
+		}
+
+		for _, workload := range index.Workloads {
+			if _, ok := workload.Revisions[revision]; ok {
+				return nil
+			}
+		}
+
+		return fmt.Errorf("the index has %v", index.Workloads)
+	})
+}
+
 // Mentions is met when the message of the Ready condition contains all texts.
 func Mentions(texts ...string) Condition {
 	return func(r *v1alpha1.Rollout) bool {

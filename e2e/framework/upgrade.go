@@ -52,7 +52,7 @@ func NewPreviousEnvironment(ctx context.Context, s *Sandbox, opts Options) (*Env
 	return e, err
 }
 
-// upgradeChart and upgradeFlag configure both versions of an upgrade. An empty dir selects the working tree.
+// upgradeChart and upgradeFlag configure the previous version. The upgrade takes the defaults of the working tree.
 func (o Options) upgradeChart(dir string) chart.InstallOptions {
 	values := map[string]any{"versionedConfigMaps": map[string]any{"enabled": o.VersionedConfigMaps}}
 	return chart.InstallOptions{Dir: dir, WithoutController: true, Values: values}
@@ -84,8 +84,8 @@ func (f *Fixture) UpgradeWeir(opts Options) {
 	dir, err := previous("chart")
 	f.Must(err)
 	f.Weir(0, Admin, "apply-crds")
-	f.Must(chart.Upgrade(f.T.Context(), f.Admin, opts.upgradeChart(dir), opts.upgradeChart("")))
-	f.Must(f.StartController(f.T.Context(), ControllerName, opts.upgradeFlag()))
+	f.Must(chart.Upgrade(f.T.Context(), f.Admin, opts.upgradeChart(dir), chart.InstallOptions{WithoutController: true}))
+	f.Must(f.StartController(f.T.Context(), ControllerName))
 	probe := &http.Client{Transport: f.Transport()}
 	f.Eventually("the new controller to be ready", func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+controllerIP+":8081/readyz", nil)

@@ -2,6 +2,9 @@ package decide
 
 import (
 	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
@@ -18,8 +21,18 @@ type Config struct {
 	Problem Problem
 	// CanaryProblem is why the canary cannot start pods, or the zero value.
 	CanaryProblem Problem
-	// StableTrouble says which copy the stable version lacks, or is empty. It stops no release, which may be the fix.
+	// StableTrouble says what configuration new stable pods lack, and the remedy, or is empty. It makes the Rollout
+	// Degraded, but stops no release, which may be the fix.
 	StableTrouble string
+	// IsFirstLook is true until this process has read the ConfigMaps once. StableTrouble is unknown until then.
+	IsFirstLook bool
+	// Note describes an edit that reaches no pod, or is empty.
+	Note string
+	// IsIsolated is true if the stable pods have copies of all that they share with the newest template, or if the
+	// next decision will know. IsEditKept is true if they keep their content, although a checksum has changed.
+	IsIsolated, IsEditKept bool
+	// ReplaceUpTo is zero, or when the newest stable pod was created that refers to another version's configuration.
+	ReplaceUpTo time.Time
 	// Waiting is set while content waits for the rest of its push.
 	Waiting WaitingContent
 }
@@ -137,8 +150,11 @@ func (d *description) describeConfig(r *report) {
 	if d.isInherited || len(d.in.Problems) > 0 {
 		return
 	}
-	if c.StableTrouble != "" && d.st.Stable.Trouble == "" {
-		r.add("New stable pods lack their configuration: " + c.StableTrouble)
+	if loss := d.configLoss(); loss != "" && d.st.Stable.Trouble == "" {
+		r.offer(loss) // The condition Degraded shows it.
+	}
+	if c.Note != "" {
+		r.add(c.Note)
 	}
 	switch text := c.Waiting.Summary + ": " + c.Waiting.Cause; {
 	case !d.isContentWaiting():
@@ -147,6 +163,61 @@ func (d *description) describeConfig(r *report) {
 	default:
 		r.add(text + ". " + c.Waiting.Remedy)
 	}
+}
+
+// editedConfig names what the newest push has edited for the stable pods too, or is empty.
+func (o *observation) editedConfig() string {
+	if o.in.Config.IsEditKept {
+		return ""
+	}
+
+	return o.in.Target.Change.SharedConfig
+}
+
+// configLoss describes the configuration that the stable version has lost, or is empty.
+func (o *observation) configLoss() string {
+	c, was := &o.in.Config, conditionOf(o.old, v1alpha1.ConditionDegraded)
+
+	switch {
+	case o.st.Stable.Revision != o.old.Stable.Revision:
+		return ""
+	case c.StableTrouble != "":
+		return "New stable pods lack their configuration: " + c.StableTrouble
+	case c.IsFirstLook && was.Reason == v1alpha1.ReasonConfigLost:
+		return was.Message
+	default:
+		return ""
+	}
+}
+
+// hasNewConfigLoss reports whether the condition Degraded is outdated because of lost configuration.
+func (d *description) hasNewConfigLoss() bool {
+	was := conditionOf(d.old, v1alpha1.ConditionDegraded)
+	if d.configLoss() == "" {
+		return was.Reason == v1alpha1.ReasonConfigLost
+	}
+
+	now := d.degradedCondition()
+
+	return now.Reason == v1alpha1.ReasonConfigLost && now.Message != was.Message
+}
+
+// reportConfigLoss updates the status if the stable version has lost configuration, or has it again.
+func (d display) reportConfigLoss() {
+	if d.deleting || !d.hasNewConfigLoss() {
+		return
+	}
+
+	d.out.edit()
+	if loss := d.configLoss(); loss != "" {
+		d.out.event(EventWarning, v1alpha1.ConditionDegraded, "Observe", loss)
+	}
+}
+
+// wasUnhealthy reports whether a status is Degraded for the way that the service runs. Lost configuration is only a risk.
+func wasUnhealthy(st *v1alpha1.RolloutStatus) bool {
+	c := conditionOf(st, v1alpha1.ConditionDegraded)
+	return c.Status == metav1.ConditionTrue && c.Reason != v1alpha1.ReasonConfigLost
 }
 
 // isAtRest reports whether the decision has found nothing to do until the next push, except to restart pods.

@@ -137,6 +137,7 @@ func (d *decider) run() {
 	d.recordNotices()
 	d.recordCounters()
 	d.followRestart()
+	d.replaceExposedPods()
 	d.reportStableFailure()
 	d.followStableFailing()
 	if d.st.Release.Recheck.StartTime != nil {

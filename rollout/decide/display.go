@@ -32,6 +32,7 @@ type display struct {
 func (d display) update() {
 	d.down = d.isStableDown()
 	d.checkHealth()
+	d.reportConfigLoss()
 	d.out.wake(d.heldAt())
 	if d.deleting && d.st == d.old && (!d.finalizer || (!d.hasNewTrouble() || len(d.effects) > 0) && !d.out.awaitTime(d.progress().began.Add(shortWait))) {
 		return

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"time"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
@@ -227,7 +225,7 @@ func (d *draft) readPods(interval time.Duration) bool {
 // followsOutage reports whether the service was unhealthy before the release began, which may then be the fix.
 func (o *observation) followsOutage() bool {
 	c, start := conditionOf(o.old, v1alpha1.ConditionDegraded), o.st.Release.StartTime
-	return o.beganDown() || start != nil && c.Status == metav1.ConditionTrue && !c.LastTransitionTime.After(start.Time)
+	return o.beganDown() || start != nil && wasUnhealthy(o.old) && !c.LastTransitionTime.After(start.Time)
 }
 
 // lastPodTimeout replaces the progress deadline for a revision that has taken the last pod and cannot start.

@@ -35,6 +35,8 @@ func (d *description) degradedCondition() metav1.Condition {
 		c.Reason, c.Message = v1alpha1.ReasonStableFailing, d.stableFailureText()
 	case d.hasUnendedFailure():
 		c.Reason, c.Message = d.failingCondition()
+	case d.configLoss() != "" && d.st.Release.Watch.Degraded == "":
+		c.Reason, c.Message = v1alpha1.ReasonConfigLost, d.configLoss()
 	case d.st.Release.Watch.StartTime != nil:
 		return d.watchCondition()
 	default:

@@ -58,7 +58,7 @@ func (d *draft) newRelease() {
 		StartTime:     gate.Second(d.in.Now),
 		ChangeAuthor:  words.Clip(t.ChangeAuthor, 253),
 		ChangedBy:     words.Clip(t.ChangedBy, 253),
-		ReleaseChange: changeOf(t),
+		ReleaseChange: d.change(),
 		RestartAt:     st.Release.RestartAt,
 		Watch:         v1alpha1.WatchStatus{Degraded: d.stableFailure()},
 	}
@@ -77,12 +77,13 @@ func (d *draft) addUnreleasedHistory(s *podGroup, bypassed bool, message string)
 	d.st.History[0].Bypassed, d.st.Canary = bypassed, v1alpha1.RevisionStatus{}
 }
 
-// changeOf returns the workload's change description, clipped to fit the status.
-func changeOf(t *Target) v1alpha1.ReleaseChange {
+// change returns the workload's change description, clipped to fit the status.
+func (d *draft) change() v1alpha1.ReleaseChange {
+	t := &d.in.Target
 	return v1alpha1.ReleaseChange{
 		Change:       words.Clip(words.Line(t.Change.Change), maxChange),
 		OtherChanges: words.Clip(words.Line(t.Change.OtherChanges), maxChange),
-		SharedConfig: words.Clip(t.Change.SharedConfig, maxChange),
+		SharedConfig: words.Clip(d.editedConfig(), maxChange),
 		ChangeRef:    words.Clip(words.Line(t.Change.ChangeRef), maxChangeRef),
 		Images:       t.Change.Images,
 	}

@@ -1,8 +1,6 @@
 package decide
 
 import (
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/internal/predecessor"
 	"github.com/weir-dev/weir/rollout/words"
@@ -42,8 +40,7 @@ func (o *observation) pushes() []v1alpha1.Push {
 	stable := o.promotedVersion()
 	pushes := predecessor.Promote(o.st.Pushes, stable, o.in.Now)
 	isWatchOver := o.old.Release.Watch.Degraded != "" && o.st.Release.Watch.StartTime == nil
-	isReplaced := o.st.Release.Number != o.old.Release.Number && releaseVersion(&o.st.Record) != stable &&
-		conditionOf(o.old, v1alpha1.ConditionDegraded).Status == metav1.ConditionTrue
+	isReplaced := o.st.Release.Number != o.old.Release.Number && releaseVersion(&o.st.Record) != stable && wasUnhealthy(o.old)
 	if (isWatchOver || isReplaced) && o.st.Stable.Revision == o.old.Stable.Revision {
 		pushes = predecessor.Degrade(pushes, stable)
 	}

@@ -85,7 +85,7 @@ func (d *draft) restartStable(asked time.Time, why string) {
 	}
 	st.Record.RestartDeferred, st.Record.RestartSince = false, nil
 	text := fmt.Sprintf("%s, so Weir restarts the pods of stable revision %s itself", why, d.st.Stable.Revision)
-	if shared := d.in.Target.Change.SharedConfig; shared != "" {
+	if shared := d.editedConfig(); shared != "" {
 		d.event(EventWarning, "Restarting", "Restart", text+". They get the content of "+shared+", which a newer push has edited")
 		return
 	}

@@ -21,7 +21,7 @@ const configLag = 5 * time.Second
 // recordSharedConfig records since when pods may have started with the configuration of a newer template.
 func (d *draft) recordSharedConfig() {
 	t := &d.in.Target
-	if t.ConfigSharedSince.IsZero() || t.Revision == d.st.Stable.Revision {
+	if t.ConfigSharedSince.IsZero() || d.in.Config.IsIsolated || t.Revision == d.st.Stable.Revision {
 		return
 	}
 	since := gate.Second(t.ConfigSharedSince.Add(-configLead))
@@ -40,9 +40,21 @@ func (d *draft) inheritConfig(before *v1alpha1.RolloutStatus) {
 	case !c.wantsPods() || c.Created.IsZero():
 	case before.Canary.Revision == t.Revision:
 		d.st.Release.QueuedConfigSince = before.Release.QueuedConfigSince
-	case !t.ConfigSharedSince.IsZero():
+	case !t.ConfigSharedSince.IsZero() && !d.in.Config.IsIsolated:
 		d.st.Release.QueuedConfigSince = gate.Second(c.Created)
 	}
+}
+
+// replaceExposedPods has the stable pods replaced that refer to a ConfigMap which now has another version's content,
+// or is gone. New pods get their version's copy.
+func (d *draft) replaceExposedPods() {
+	upTo := d.in.Config.ReplaceUpTo
+	isRestarting := d.st.Release.RestartAt != nil && (!d.st.Record.RestartDeferred || d.stage.UnderWay())
+	if upTo.IsZero() || isRestarting || d.deleting || !d.mayRestart() || d.st.Stable.Revision != d.old.Stable.Revision {
+		return
+	}
+
+	d.restartStable(upTo, "Running pods refer to ConfigMaps that no longer have their version's content")
 }
 
 // followConfig has such pods replaced when the template returns to stable, as a revert would without Weir.

@@ -6,6 +6,7 @@ import (
 	"github.com/weir-dev/weir/apis/evidence"
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/gate"
+	"github.com/weir-dev/weir/rollout/internal/conditions"
 	"github.com/weir-dev/weir/rollout/words"
 )
 
@@ -19,6 +20,8 @@ func (v *View) impact() string {
 		return "Affected: the stable version fails their requests."
 	case v.Health != Healthy && v.Release.Watch.Degraded != "" && !v.isPromoted():
 		return "Affected: the stable version was degraded before this release, and still serves them."
+	case v.Health == Degraded && conditions.Find(v.Conditions, v1alpha1.ConditionDegraded).Reason == v1alpha1.ReasonConfigLost:
+		return "At risk: the stable version has lost configuration, so any pod that starts now may fail."
 	case v.Health != Healthy:
 		return "Probably affected: the service is not healthy."
 	case v.State == v1alpha1.ReasonKnownBad, v.rollout != nil && v.rollout.Status.Stable.FailedBefore:

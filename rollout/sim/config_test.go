@@ -62,6 +62,8 @@ type Config struct {
 	SharesConfig bool
 	// Versioned gives the Rollout versioned ConfigMaps, whose copies come late or fail.
 	Versioned bool
+	// Keeps replaces those with the default: Weir copies the ConfigMap of each version that it sees, if it has policies.
+	Keeps bool
 	// Variants makes some templates differ only in restart marks or informational labels; see restart_test.go.
 	Variants bool
 	// Preview adds a preview Service to the spec.

@@ -20,7 +20,7 @@ func (env *environment) pushConfig(t template) {
 func (env *environment) prune() {
 	env.pruning = false
 	for t := range env.pruned {
-		env.pruned[t] = template(t) != env.target.live().template
+		env.pruned[t] = template(t) != env.target.live().template && !env.kept[t]
 	}
 	env.touched = true
 	env.log("gitops: prunes all ConfigMaps but %s", configName(env.target.live().template))
@@ -44,6 +44,7 @@ func (env *environment) checkConfig() {
 	st, t := env.status(), env.target.live()
 	stable := hashNamed(st.Stable.Revision)
 	s := env.sets.live().find(stable)
+	env.checkKeptConfig()
 	if s != nil && t.template != stable.template && t.paused && s.available < s.size && env.pruned[stable.template] &&
 		st.Stable.Trouble == "" {
 		env.violate("H23", "%s lacks pods, and the status does not report that ConfigMap %s is gone", stable, configName(stable.template))

@@ -82,6 +82,8 @@
 //	R2   W  Weir evicts a pod only for a restart, and a ready one only if the workload can spare it
 //	C1   W  no template is released, queued or rolled out before its ConfigMaps are versioned, and nothing
 //	        else waits for that, such as a rollback
+//	C2   S  at rest, a stable version that has lost its ConfigMap is Degraded, and after a rollback no stable
+//	        pod refers to a ConfigMap that the push has replaced, if Weir has a copy
 //	T1   W  a release begins with the routes in the spec, and takes no step once spec.traffic has changed
 //	I13  S  the promotion deletes no verified pod
 //	I14  S  the workload rolls out only promoted templates

@@ -315,6 +315,8 @@ type environment struct {
 	// pruned marks the templates whose ConfigMap is deleted. pruning is true while a prune is pending.
 	pruned  [maxTemplates + 1]bool
 	pruning bool
+	// kept marks the templates whose new pods get a copy of their ConfigMap.
+	kept [maxTemplates + 1]bool
 	// configFault is what is wrong with the versioned ConfigMaps.
 	configFault versioning.Fault
 	// few is true if the canary gets too few requests for a verdict. idle is true if only stable pods get any.

@@ -30,6 +30,8 @@ type configuredPod struct {
 	// unless the pod was a stable one, or that push was queued.
 	content template
 	change  int
+	// hasCopy is true if the pod refers to the copy that Weir has kept for its version.
+	hasCopy bool
 }
 
 // configurePods gives new pods the current content. A ReplicaSet loses its oldest pods first.
@@ -52,7 +54,7 @@ func (env *environment) configurePods() {
 		}
 		pods := c.pods[s.id]
 		for len(pods) < int(s.pods) {
-			pods = append(pods, pod)
+			pods = append(pods, env.admit(pod, s.hash.template))
 		}
 		c.pods[s.id] = pods[len(pods)-int(s.pods):]
 	}

@@ -34,7 +34,7 @@ func (env *environment) drawVersioning() bool {
 	switch {
 	case !env.cfg.Versioned:
 		return false
-	case env.chance(1, 100):
+	case !env.cfg.Keeps && env.chance(1, 100):
 		env.configFault = versioning.Draw(env.Rand)
 		env.log("the fault of the ConfigMaps is %q", env.configFault)
 		env.leader.Wake()
@@ -47,6 +47,9 @@ func (env *environment) drawVersioning() bool {
 // syncConfigMaps lets the leader version the ConfigMaps, and reports whether it had work to do.
 func (env *environment) syncConfigMaps() bool {
 	p := env.leader
+	if env.cfg.Keeps {
+		return env.syncKept()
+	}
 	if !env.cfg.Versioned || !p.versions.Sync(env.configFault) {
 		return false
 	}
@@ -74,6 +77,7 @@ func (env *environment) skipPolls(at time.Time) time.Time {
 func (p *process) observeVersions(in *decide.Input) {
 	if p.env.cfg.Versioned {
 		p.versions.Observe(in, p.env.configFault)
+		p.observeKept(in)
 	}
 }
 

@@ -13,16 +13,12 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/rollout/decide"
-	"github.com/weir-dev/weir/rollout/words"
 	"github.com/weir-dev/weir/rollout/workload/podstatus"
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// A new template often comes with a new ConfigMap or Secret, and the old one is deleted: kustomize names
-// them by content, and GitOps tools prune. The stable revision then cannot start pods during the
-// release, or after a rollback until the next push. Weir does not restore these objects, because it
-// would need to write every ConfigMap and read every Secret. Instead it warns about objects that only
-// the stable revision needs, and reports what its pods are missing.
+// A push may prune objects that the stable revision needs to start pods. Package keep looks after ConfigMaps and
+// Secrets. This file warns about the other kinds, and reports what the stable pods are missing.
 
 // Kinds of objects that pods depend on.
 const (
@@ -162,21 +158,15 @@ func startFailure(pod *corev1.Pod) string {
 	}
 }
 
-// needWarnings warns about objects that only the stable revision needs, because the push may prune them.
+// needWarnings warns about the ServiceAccount and the claims that only the stable revision needs, because the push
+// may prune them.
 func needWarnings(needed []string) []string {
+	needed = slices.DeleteFunc(needed, func(object string) bool {
+		return strings.HasPrefix(object, kindConfigMap) || strings.HasPrefix(object, kindSecret)
+	})
 	if len(needed) == 0 {
 		return nil
 	}
 	return []string{fmt.Sprintf("only the stable version needs %s: keep that until the new version is promoted, or stable cannot start pods",
 		strings.Join(needed, ", "))}
-}
-
-// editWarnings warns about configuration that the push has changed for the stable revision too.
-func editWarnings(stable, newest *corev1.PodTemplateSpec) []string {
-	edited := template.EditedConfig(stable, newest)
-	if len(edited) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("a checksum changed, and both versions use %s: stable pods get the new content too, and a rollback does not restore it. "+
-		"Put a hash of the content in the name", words.List(edited, 5))}
 }

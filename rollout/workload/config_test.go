@@ -28,26 +28,11 @@ func configured(t *corev1.PodTemplateSpec, version string) {
 	}}}}}
 }
 
-// TestNeedWarnings checks the warning about objects that only the stable revision needs.
+// TestNeedWarnings checks the warning about objects that only the stable revision needs, and that Weir does not look after.
 func TestNeedWarnings(t *testing.T) {
-	d := deployment(func(d *appsv1.Deployment) { configured(&d.Spec.Template, "v2") })
-	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { configured(&rs.Spec.Template, "v1") })
-	c, _ := newTestClient(t, d, old, service())
-	facts, err := c.Observe(t.Context(), rollout(), []string{"web"}, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	warnings, err := c.Warnings(t.Context(), rollout(), facts)
-	if want := "needs ConfigMap env-v1, ConfigMap files-v1, Secret key-v1:"; err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], want) {
-		t.Errorf("warnings %q, error %v", warnings, err)
-	}
-}
-
-// TestEditWarnings checks the warning about configuration that is edited in place.
-func TestEditWarnings(t *testing.T) {
 	d := deployment(func(d *appsv1.Deployment) {
-		configured(&d.Spec.Template, "v1")
-		d.Spec.Template.Annotations = map[string]string{"checksum/config": "two"}
+		configured(&d.Spec.Template, "v2")
+		d.Spec.Template.Spec.ServiceAccountName = "other"
 	})
 	old := owned(stableHash, "v1", 4, func(rs *appsv1.ReplicaSet) { configured(&rs.Spec.Template, "v1") })
 	c, _ := newTestClient(t, d, old, service())
@@ -56,7 +41,7 @@ func TestEditWarnings(t *testing.T) {
 		t.Fatal(err)
 	}
 	warnings, err := c.Warnings(t.Context(), rollout(), facts)
-	if want := "both versions use ConfigMap common, ConfigMap env-v1"; err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], want) {
+	if want := "needs ServiceAccount web:"; err != nil || len(warnings) != 1 || !strings.Contains(warnings[0], want) {
 		t.Errorf("warnings %q, error %v", warnings, err)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/weir-dev/weir/rollout/fence"
 	"github.com/weir-dev/weir/rollout/gate"
 	"github.com/weir-dev/weir/rollout/internal/services"
+	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
 // Facts contains the parts of decide.Input that Observe reads.
@@ -42,6 +43,10 @@ type Facts struct {
 	Unclaimed bool
 	// HasConfigSeen is true if the workload has the label weir.dev/config-seen.
 	HasConfigSeen bool
+	// Usages has the configuration that the template, the stable revision and all revisions with pods use, by revision.
+	Usages map[string]template.Usage
+	// SharedConfig is [template.SharedConfig] of the stable and the newest template. Only live reads set it.
+	SharedConfig []string
 	// ReadErr is the first error of a live read that a rollback can do without. The facts then have the cached
 	// Services or Jobs, or lack some Problems. LacksPodFacts is true if they lack the facts that need pods.
 	ReadErr       error
@@ -109,6 +114,7 @@ func (c *Client) Observe(ctx context.Context, rollout *v1alpha1.Rollout, behind 
 func (c *Client) factsOf(s *snapshot) Facts {
 	facts := Facts{Target: s.targetFacts(), Sets: s.setFacts(), RevisionLabel: HashLabel}
 	facts.HasConfigSeen = s.target != nil && s.target.Labels[v1alpha1.ConfigSeenLabel] != ""
+	facts.Usages, facts.SharedConfig = s.usages(), template.SharedConfig(s.stableTemplate(), s.templateOf(""))
 	if s.target != nil && (s.live || hasHandoverLock(s.target)) {
 		// The cache keeps a Deployment's conditions only during a handover.
 		facts.Target.ActsPaused = c.actsPaused(s.target)

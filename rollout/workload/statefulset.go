@@ -86,6 +86,7 @@ func (c *Client) observeStatefulSet(ctx context.Context, rollout *v1alpha1.Rollo
 	facts.stateful, facts.Target, facts.StatefulSet = s, s.targetFacts(), statefulFacts(s.set, s.pods, c.now())
 	facts.Problems, facts.StatefulSet.StablePruned = StatefulSetProblems(s.set, rings), pruned != nil
 	facts.HasConfigSeen = s.set.Labels[v1alpha1.ConfigSeenLabel] != ""
+	facts.Usages, facts.SharedConfig = s.usages(), template.SharedConfig(s.stableTemplate(), &s.set.Spec.Template)
 	switch t := &facts.Target; {
 	case t.Label == v1alpha1.RolloutOff:
 	case isForeign(s.set, rings):

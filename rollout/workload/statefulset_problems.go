@@ -85,7 +85,6 @@ func (c *Client) statefulWarnings(ctx context.Context, rollout *v1alpha1.Rollout
 		warnings = append(warnings, StatefulSetAutoscalerWarning(&autoscalers[i]))
 	}
 	warnings = append(warnings, PartitionWarning(rollout, s.set))
-	warnings = append(warnings, editWarnings(s.stableTemplate(), &s.set.Spec.Template)...)
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), err
 }
 

@@ -26,8 +26,7 @@ func (c *Client) Warnings(ctx context.Context, rollout *v1alpha1.Rollout, facts 
 	}
 	vertical, verticalErr := c.verticalWarnings(ctx, s.target)
 	quotas, quotasErr := c.quotaWarnings(ctx, rollout, s.target)
-	edits := editWarnings(s.templateOf(rollout.Status.Stable.Revision), s.templateOf(""))
-	return slices.Concat(needWarnings(s.stableNeeds()), edits, s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), autoscalers, c.unreadScalerWarnings(s.target), vertical, quotas),
+	return slices.Concat(needWarnings(s.stableNeeds()), s.nodeWarnings(), incompatibleWarnings(rollout, facts), sharedWarnings(rollout), autoscalers, c.unreadScalerWarnings(s.target), vertical, quotas),
 		errors.Join(autoscalersErr, verticalErr, quotasErr)
 }
 

@@ -31,6 +31,7 @@ func (c *Client) keepWritten(obj client.Object) {
 		kept := &appsv1.Deployment{Spec: obj.Spec, Status: obj.Status}
 		kept.Spec.Template.Reset() // The digest replaces the template.
 		template.StripMetadata(kept, obj, digest)
+		template.NoteUsage(kept, &obj.Spec.Template)
 		c.written.Add(obj.UID, kept)
 	}
 }

@@ -414,6 +414,19 @@ spec:
                   rolloutClassName names the RolloutClass that sets the policy and the defaults. Defaults to the class in the Namespace's label weir.dev/rollout-class, or else to the cluster's default class.
                 maxLength: 63
                 type: string
+              sharedConfig:
+                description: |-
+                  sharedConfig names ConfigMaps and Secrets that all versions share, although the pod template has a checksum or their names have a hash. Weir does not keep their content with a version. A trailing * matches any suffix, so "*" alone turns that off for the workload.
+                items:
+                  maxLength: 253
+                  type: string
+                  x-kubernetes-validations:
+                  - message: must be the name of a ConfigMap or Secret, its beginning
+                      followed by *, or only *
+                    rule: self.matches('^([a-z0-9*]|[a-z0-9][-.a-z0-9]*[a-z0-9*])$')
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: set
               steps:
                 description: |-
                   steps run in order. Each sets the exposure of the new version and then waits for its gates. If the last step has less than weight 100 (without traffic: 100% of the replicas), Weir appends one that does, unless capacity.type is Replace. Defaults to 1, 5, 25, 50 and 100 percent, and with Replace to 1, 5 and 25 percent.
@@ -1055,7 +1068,7 @@ spec:
                     self.otherCallers != ''Shared'''
               versionedConfigMaps:
                 description: |-
-                  versionedConfigMaps names the ConfigMaps of the pod template whose content belongs to a version. A change of their content is released and rolled back like a new image. A trailing * matches any suffix, such as a hash. It needs the chart's value versionedConfigMaps.enabled and MutatingAdmissionPolicy.
+                  versionedConfigMaps names ConfigMaps of the pod template whose edits start a release, even without a checksum in the template. A trailing * matches any suffix. It needs MutatingAdmissionPolicy.
                 items:
                   maxLength: 253
                   type: string

@@ -1,9 +1,49 @@
 {{/*
-Not empty if Rollouts may have versionedConfigMaps, which needs mutating policies. Values from an
-older chart lack the key.
+Not empty if Weir looks after the configuration of versions. Values from an older chart lack the key.
+*/}}
+{{- define "weir.readsConfig" -}}
+{{- if ne (toString (get (get .Values "versionedConfigMaps" | default dict) "enabled")) "false" }}true{{ end }}
+{{- end -}}
+
+{{/*
+Not empty if Weir also copies ConfigMaps, which needs mutating policies.
 */}}
 {{- define "weir.versionedConfigMaps" -}}
-{{- if and (get (get .Values "versionedConfigMaps" | default dict) "enabled") (include "weir.mutatingAPIVersion" .) }}true{{ end }}
+{{- if and (include "weir.readsConfig" .) (include "weir.mutatingAPIVersion" .) }}true{{ end }}
+{{- end -}}
+
+{{/*
+CEL variables with "PATH NAME," for each reference of a pod to a ConfigMap in variables.sources. They
+are strings because Kubernetes 1.34 cannot flatten nested lists.
+*/}}
+{{- define "weir.configRefVariables" -}}
+- name: volumes
+  expression: >-
+    object.spec.?volumes.orValue([]).transformList(i, volume, volume.?configMap.?name.orValue('') in variables.sources
+    ? 'volumes/' + string(i) + '/configMap ' + volume.configMap.name + ','
+    : volume.?projected.?sources.orValue([]).transformList(j, part, part.?configMap.?name.orValue('') in variables.sources,
+    'volumes/' + string(i) + '/projected/sources/' + string(j) + '/configMap ' + part.configMap.name + ',').join()).join()
+{{- range list "initContainers" "containers" }}
+- name: {{ . }}
+  expression: >-
+    object.spec.?{{ . }}.orValue([]).transformList(i, container,
+    container.?envFrom.orValue([]).transformList(j, env, env.?configMapRef.?name.orValue('') in variables.sources,
+    '{{ . }}/' + string(i) + '/envFrom/' + string(j) + '/configMapRef ' + env.configMapRef.name + ',').join()
+    + container.?env.orValue([]).transformList(j, env, env.?valueFrom.?configMapKeyRef.?name.orValue('') in variables.sources,
+    '{{ . }}/' + string(i) + '/env/' + string(j) + '/valueFrom/configMapKeyRef ' + env.valueFrom.configMapKeyRef.name + ',').join()).join()
+{{- end }}
+{{- end -}}
+
+{{/*
+A mutation that adds a suffix to those references. The argument is its CEL expression, in which ref[1] is
+the name of the ConfigMap.
+*/}}
+{{- define "weir.useCopies" -}}
+- patchType: JSONPatch
+  jsonPatch:
+    expression: >-
+      (variables.volumes + variables.initContainers + variables.containers).split(',').map(ref, ref != '', ref.split(' ')).map(ref,
+      JSONPatch{op: 'replace', path: '/spec/' + ref[0] + '/name', value: ref[1] + '-' + {{ . }}})
 {{- end -}}
 
 {{/*

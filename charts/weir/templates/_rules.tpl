@@ -13,8 +13,8 @@ Not empty if gates may run Jobs.
 {{- end -}}
 
 {{/*
-The controller's RBAC rules in watched namespaces. They allow no access to Secrets, RBAC or
-admission configuration, and no direct creation of pods.
+The controller's RBAC rules in watched namespaces. They allow no reading of Secrets, no access to
+RBAC or admission configuration, and no direct creation of pods.
 */}}
 {{- define "weir.workRules" -}}
 # Weir's own kinds. The controller patches a Rollout only to change its finalizer.
@@ -79,11 +79,18 @@ admission configuration, and no direct creation of pods.
   resources: [pods/log]
   verbs: [get]
 {{- end }}
-{{- if include "weir.versionedConfigMaps" . }}
-# Each version gets copies of its ConfigMaps. The policy weir-config-copies limits the writes to those.
+{{- if include "weir.readsConfig" . }}
+# Each version keeps its ConfigMaps. The policy weir-config-copies limits the writes to Weir's copies.
 - apiGroups: [""]
   resources: [configmaps]
-  verbs: [get, list, watch, create, delete]
+  verbs: [get, list, watch{{ if include "weir.versionedConfigMaps" . }}, create, delete{{ end }}]
+- apiGroups: [weir.dev]
+  resources: [configindexes]
+  verbs: [get, create, patch, delete]
+# A dry run shows whether a Secret still exists. The policy weir-config-secrets refuses anything else.
+- apiGroups: [""]
+  resources: [secrets]
+  verbs: [create]
 {{- end }}
 # The controller keeps the extra pods of a release out of a budget's count.
 - apiGroups: [policy]

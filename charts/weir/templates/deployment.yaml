@@ -68,8 +68,8 @@ spec:
             {{- if include "weir.jobGates" . }}
             - --job-gates
             {{- end }}
-            {{- if include "weir.versionedConfigMaps" . }}
-            - --versioned-config-maps
+            {{- if not (include "weir.readsConfig" .) }}
+            - --versioned-config-maps=false
             {{- end }}
             {{- if and (hasKey .Values.linkerd "policy") (ne .Values.linkerd.policy "linkerd-policy.linkerd.svc:8090") }}
             - --linkerd-policy={{ .Values.linkerd.policy }}

@@ -13,7 +13,7 @@ metadata:
     {{- end }}
 rules:
   - apiGroups: [weir.dev]
-    resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, remoteclusters, approvals, rolloutclasses, freezes]
+    resources: [rollouts, cassandrarollouts, analysistemplates, clusteranalysistemplates, metricsources, remoteclusters, approvals, rolloutclasses, freezes, configindexes]
     verbs: [get, list, watch]
   # kubectl weir reads the Lease to check that the controller is running.
   - apiGroups: [coordination.k8s.io]

@@ -105,6 +105,16 @@ func TestVersionedStatus(t *testing.T) {
 	}
 }
 
+// TestStatusNamesMissingConfigMap checks that a pipeline learns the cause, also before the status has it.
+func TestStatusNamesMissingConfigMap(t *testing.T) {
+	s, _ := versioned{pushed: "a", seen: "a"}.start(t, v1alpha1.ReasonStable)
+
+	got, err := inspect.ReadState(t.Context(), inspect.Clusters{"": s.api}, s.Subject)
+	if want := `ConfigMap "app" does not exist`; err != nil || !strings.Contains(got.StaleNote, want) {
+		t.Errorf("got the note %q and error %v, want %q", got.StaleNote, err, want)
+	}
+}
+
 func TestVersionedWhy(t *testing.T) {
 	for v, want := range map[versioned]string{
 		{source: "a", seen: "a"}:                  "!runs copies",

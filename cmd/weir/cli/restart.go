@@ -101,7 +101,7 @@ func (s rolloutOperations) checkEditedConfig(ctx context.Context, w *unstructure
 		}
 		return nil // The controller's event warns, too.
 	}
-	edited := inspect.EditedConfig(w, stable)
+	edited := inspect.EditedConfig(ctx, s.api, w, stable)
 	if len(edited) == 0 {
 		return nil
 	}

@@ -54,7 +54,7 @@ type Options struct {
 	Burst int
 	// JobGates allows gates to run Jobs. The chart grants the required permissions.
 	JobGates bool
-	// VersionedConfigMaps allows spec.versionedConfigMaps. The chart grants the required permissions.
+	// VersionedConfigMaps keeps ConfigMaps with their versions, and allows spec.versionedConfigMaps. The chart grants the required permissions.
 	VersionedConfigMaps bool
 	// StatefulSets allows Rollouts to release StatefulSets. The chart grants the required permissions.
 	StatefulSets bool
@@ -153,7 +153,7 @@ func (o *Options) bind(flags *pflag.FlagSet) {
 	flags.IntVar(&o.Concurrency, "concurrency", 16, "number of Rollouts to reconcile in parallel at each priority")
 	flags.Float32Var(&o.QPS, "kube-api-qps", -1, "maximum requests per second to the API server; a negative value leaves limiting to the server")
 	flags.IntVar(&o.Burst, "kube-api-burst", 0, "maximum burst of requests to the API server, if --kube-api-qps is positive")
-	flags.BoolVar(&o.VersionedConfigMaps, "versioned-config-maps", false, "allow spec.versionedConfigMaps; needs the permissions and policies that the chart installs with versionedConfigMaps.enabled")
+	flags.BoolVar(&o.VersionedConfigMaps, "versioned-config-maps", true, "keep ConfigMaps with their versions, and allow spec.versionedConfigMaps; needs the permissions and policies that the chart installs with versionedConfigMaps.enabled")
 	flags.BoolVar(&o.JobGates, "job-gates", false, "allow gates to run Jobs from CronJob templates; needs the permissions that the chart grants with jobGates.enabled")
 	flags.BoolVar(&o.StatefulSets, "statefulsets", true, "allow Rollouts to release StatefulSets; needs the permissions that the chart grants with statefulSets.enabled")
 	flags.DurationVar(&o.ApprovalRetention, "approval-retention", defaultApprovalRetention,

@@ -85,6 +85,9 @@ func (w configMapWatch) run(ctx context.Context) error {
 		if !ok {
 			return apierrors.FromObject(event.Object)
 		}
+		if event.Type == watch.Added && rollout.IsKeptCopy(obj) {
+			continue
+		}
 		if err := w.changed(ctx, obj); err != nil {
 			return err
 		}

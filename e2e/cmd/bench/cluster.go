@@ -31,8 +31,6 @@ type setup struct {
 	audit, gateway, scheduler bool
 	// previous selects the chart and the controller of the last release.
 	previous bool
-	// configMaps turns on versioned ConfigMaps.
-	configMaps bool
 	// region names a second cluster.
 	region string
 }
@@ -78,7 +76,7 @@ func (o *options) inCluster(ctx context.Context, s setup, measure func(context.C
 			err = do(ctx, c.stop(c.controllerName()))
 		}
 	} else {
-		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true, VersionedConfigMaps: s.configMaps})
+		c.Environment, err = framework.NewEnvironment(ctx, sandbox, framework.Options{WithoutController: true})
 	}
 	if err != nil {
 		return err
@@ -135,9 +133,6 @@ func (c *cluster) startController(ctx context.Context) error {
 		return err
 	}
 	args := append([]string{"--pprof-bind-address=" + profilingAddress}, c.args...)
-	if c.setup.configMaps {
-		args = append(args, "--versioned-config-maps")
-	}
 	return c.StartController(ctx, framework.ControllerName, args...)
 }
 

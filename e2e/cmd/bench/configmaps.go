@@ -43,7 +43,7 @@ type configSample struct {
 
 func measureConfigMaps(ctx context.Context, o *options) (any, error) {
 	f := &configFigures{Unrelated: o.unrelated}
-	return f, o.inCluster(ctx, setup{configMaps: true}, func(ctx context.Context, c *cluster) error {
+	return f, o.inCluster(ctx, setup{}, func(ctx context.Context, c *cluster) error {
 		a := c.newApps("bench", configApps, 1)
 		// A controller that has noticed an edit has also received all earlier ConfigMaps that it watches.
 		sample := func(s *configSample, name string, app int) action {

@@ -37,7 +37,9 @@ func TestLeastRights(t *testing.T) {
 		{access{"weir", "", "get", "nodes"}, true, false},
 		{access{"system:authenticated", "", "list", "freezes"}, true, false},
 		{access{"weir", "shop", "get", "secrets"}, false, false},
-		{access{"weir", "shop", "get", "configmaps"}, false, false},
+		{access{"weir", "shop", "get", "configmaps"}, true, true},
+		{access{"weir", "pay", "get", "configmaps"}, true, false},
+		{access{"weir", "shop", "patch", "configmaps"}, false, false},
 		{access{"weir", "shop", "create", "jobs"}, false, false},
 		{access{"weir", "shop", "patch", "ingresses"}, false, false},
 	} {

@@ -285,7 +285,8 @@ func TestRBACIsMinimal(t *testing.T) {
 			if all := slices.Concat(rule.Verbs, rule.APIGroups, rule.Resources); slices.Contains(all, "*") {
 				t.Errorf("%s: a wildcard grants what nobody has thought of", where)
 			}
-			if slices.Contains(rule.Resources, "secrets") && (o.GetKind() != "Role" || !slices.Equal(rule.Verbs, []string{"get"})) {
+			isDryRun := slices.Equal(rule.Verbs, []string{"create"}) // TestVersionedConfigMaps checks for the policy that limits it.
+			if slices.Contains(rule.Resources, "secrets") && !isDryRun && (o.GetKind() != "Role" || !slices.Equal(rule.Verbs, []string{"get"})) {
 				t.Errorf("%s: Secrets are read by name, in the controller's own namespace", where)
 			}
 			if slices.Contains(rule.Resources, "pods") && !slices.Equal(rule.Verbs, readOnly) && !slices.Equal(rule.Verbs, []string{"patch", "delete"}) {

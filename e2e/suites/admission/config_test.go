@@ -207,12 +207,10 @@ func TestConfigAuthor(t *testing.T) {
 	}
 	author := func(o client.Object) string { return o.GetAnnotations()[v1alpha1.ChangedByAnnotation] }
 	framework.Must(t, gitops.Create(t.Context(), configMap("web", "data: {a: one}")))
-	for name, listed := range map[string][]string{"web": {"web", "env-*"}, "other": nil} {
-		framework.Must(t, gitops.Create(t.Context(), &v1alpha1.Rollout{
-			ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: name},
-			Spec:       v1alpha1.RolloutSpec{WorkloadRef: v1alpha1.WorkloadReference{Kind: "Deployment", Name: name}, VersionedConfigMaps: listed},
-		}))
-	}
+	framework.Must(t, c.client(t, framework.Weir).Create(t.Context(), &v1alpha1.ConfigIndex{
+		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: v1alpha1.ConfigIndexName},
+		Versioned:  map[string][]string{"web": {"web", "env-*"}, "other": {"other"}},
+	}))
 	for _, tc := range [][2]string{{"env-abc", "carol"}, {"web-ca", ""}} {
 		framework.Eventually(t, waitTimeout, "the author of "+tc[0], func(ctx context.Context) error {
 			o := configMap(tc[0], "data: {}")

@@ -1,4 +1,4 @@
-// Package configmaps releases changes of the ConfigMaps in spec.versionedConfigMaps. The suites gitops,
+// Package configmaps keeps ConfigMaps with their versions, by default and with spec.versionedConfigMaps. The suites gitops,
 // node and versions have the stories that need deployment tools, mounted files or an older cluster.
 package configmaps
 
@@ -28,7 +28,7 @@ func TestMain(m *testing.M) {
 		if err := audit.Log(ctx, s, chart.ControllerUsername); err != nil {
 			return err
 		}
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{VersionedConfigMaps: true})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{})
 		return err
 	}))
 }
@@ -49,19 +49,25 @@ type shop struct {
 }
 
 // deploy creates a shop without a Rollout.
-func deploy(t *testing.T, namespace, kind string) *shop {
+func deploy(t *testing.T, namespace, kind string, changes ...func(*corev1.PodTemplateSpec)) *shop {
 	t.Helper()
+	prepare := func(template *corev1.PodTemplateSpec) {
+		configure(template)
+		for _, change := range changes {
+			change(template)
+		}
+	}
 	s := &shop{Fixture: environment.NewFixture(t, namespace)}
 	s.createConfig(framework.Name, "CONTENT", "old")
 	s.createConfig(hashed, "EXTRA", "")
 	s.Create(&corev1.Secret{ObjectMeta: s.Meta(framework.Name), StringData: map[string]string{"PASSWORD": ""}})
 	if kind == v1alpha1.KindStatefulSet {
 		s.set = s.NewStatefulSet(2)
-		configure(&s.set.Manifest.Spec.Template)
+		prepare(&s.set.Manifest.Spec.Template)
 		s.set.Apply()
 		s.AwaitVersions("old", "old")
 	} else {
-		s.Deploy(framework.ShopOptions{Replicas: 2, Native: true, Template: configure})
+		s.Deploy(framework.ShopOptions{Replicas: 2, Native: true, Template: prepare})
 	}
 	return s
 }
@@ -94,6 +100,11 @@ func (s *shop) manage() {
 	s.T.Helper()
 	spec := v1alpha1.RolloutSpec{VersionedConfigMaps: []string{"shop", "shop-env-*"}, Steps: framework.HeldPods("1")}
 	spec.Steps[0].Gates.Hold = "1s"
+	s.createRollout(spec)
+}
+
+func (s *shop) createRollout(spec v1alpha1.RolloutSpec) {
+	s.T.Helper()
 	if s.set != nil {
 		s.Create(s.set.NewRollout(spec))
 		return
@@ -155,7 +166,7 @@ func (s *shop) expectLast(number int64) {
 	s.Consistently("no further release", pastQuiet, func(r *v1alpha1.Rollout) bool { return r.Status.Release.Number == number })
 }
 
-// checkRequests checks that, in all tests so far, the controller has asked for no Secret of an app, and
+// checkRequests checks that, in all tests so far, the controller has read no Secret of an app, and
 // has only created and deleted copies.
 func checkRequests(t *testing.T) {
 	t.Helper()
@@ -171,6 +182,7 @@ func checkRequests(t *testing.T) {
 	for _, request := range requests {
 		switch ref, verb := request.ObjectRef, request.Verb; {
 		case ref == nil, ref.Namespace == chart.Namespace, ref.Resource != "configmaps" && ref.Resource != "secrets":
+		case ref.Resource == "secrets" && verb == "create": // TestLostSecret shows that only a dry run is admitted.
 		case ref.Resource == "configmaps" && (verb == "get" || verb == "list" || verb == "watch"):
 		case ref.Resource == "configmaps" && (verb == "create" || verb == "delete") && copyName.MatchString(ref.Name):
 			writes++

@@ -16,7 +16,7 @@ func TestMain(m *testing.M) {
 		if err := scrapeByMonitors(ctx, s, "helm-plain", "helm-careful", "helm-frozen"); err != nil {
 			return err
 		}
-		environment, err = framework.NewEnvironment(ctx, s, framework.Options{ALB: true, VersionedConfigMaps: !framework.PausedMode(), WithoutMutatingPolicies: framework.PausedMode()})
+		environment, err = framework.NewEnvironment(ctx, s, framework.Options{ALB: true, WithoutMutatingPolicies: framework.PausedMode()})
 		return err
 	}))
 }

@@ -9,6 +9,7 @@ import (
 	chart "helm.sh/helm/v4/pkg/chart/v2"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -48,30 +49,22 @@ spec:
 `
 
 // pushBadConfig upgrades a chart to a setting that fails every request, and aborts the release. It then
-// replaces a stable pod, as a drain does, and returns the new pod.
-func pushBadConfig(t *testing.T, namespace, configMap string) (h *helm, replacement *corev1.Pod) {
+// deletes the stable pods, as the loss of a node does.
+func pushBadConfig(t *testing.T, namespace, configMap string) *helm {
 	t.Helper()
 	f := environment.NewFixture(t, namespace)
-	h = &helm{Fixture: f, config: helmFor(t, f.Kubeconfig(framework.Admin), namespace), mode: waiting, chart: &chart.Chart{
+	h := &helm{Fixture: f, config: helmFor(t, f.Kubeconfig(framework.Admin), namespace), mode: waiting, chart: &chart.Chart{
 		Metadata:  &chart.Metadata{APIVersion: chart.APIVersionV2, Name: framework.Name, Version: "0.1.0"},
 		Templates: []*common.File{{Name: "templates/shop.yaml", Data: []byte(configMap + "\n---" + configuredShop)}},
 	}}
 	h.set(`config: {VERSION: good, ERROR_RATE: "0"}`)
 	h.Must(h.install())
-	h.Await("the first version", framework.InState(v1alpha1.ReasonStable))
+	h.AwaitKept(h.Await("the first version", framework.InState(v1alpha1.ReasonStable)).Status.Stable.Revision)
 	h.apply("a bad setting", `config: {VERSION: bad, ERROR_RATE: "1"}`)
 	h.Await("the first step", framework.AtStep(0))
-	stable := h.Abort().Status.Stable.Revision
-	before := h.PodsOf(stable)
-	h.Delete(&before[0])
-	h.AwaitGone(&before[0])
-	h.Must(h.AwaitDeployment(t.Context(), "a new stable pod", func(d *appsv1.Deployment) bool { return d.Status.AvailableReplicas == 2 }))
-	for _, pod := range h.PodsOf(stable) {
-		if pod.UID != before[1].UID {
-			replacement = &pod
-		}
-	}
-	return h, replacement
+	h.Abort()
+	h.Must(h.Admin.DeleteAllOf(t.Context(), &corev1.Pod{}, client.InNamespace(namespace)))
+	return h
 }
 
 // expectHealthy starts a load, of which no request may fail.
@@ -82,24 +75,26 @@ func (h *helm) expectHealthy() {
 	h.NoneFailedBetween(framework.ViaService, from, to)
 }
 
-// TestHelmRestoresConfig checks that helm rollback repairs a stable pod that has read a bad ConfigMap.
+// TestHelmRestoresConfig checks that stable pods keep their content. On an older cluster, helm rollback repairs them.
 func TestHelmRestoresConfig(t *testing.T) {
 	t.Parallel()
-	h, broken := pushBadConfig(t, "helm-config", `{{ define "web.configName" }}web{{ end }}
+	h := pushBadConfig(t, "helm-config", `{{ define "web.configName" }}web{{ end }}
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: web}
 data: {{ toJson .Values.config }}`)
-	if message := framework.Message(h.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack))); !strings.Contains(message, "ConfigMap web") {
-		t.Errorf("the message does not name the ConfigMap: %s", message)
+	if framework.PausedMode() {
+		h.AwaitEvent("Degraded", "ConfigMap web")
+		h.AwaitVersions("bad", "bad")
+	} else {
+		h.AwaitVersions("good", "good")
 	}
 	h.Must(h.rollback())
-	h.AwaitGone(broken)
+	h.AwaitVersions("good", "good")
 	h.Await("the end of the restart", func(r *v1alpha1.Rollout) bool {
 		return framework.State(r) == v1alpha1.ReasonStable && r.Status.Release.RestartAt == nil
 	})
 	h.expectHealthy()
-	h.AwaitEvent("LessSafe", "both versions use ConfigMap web")
 }
 
 // TestHelmKeepsConfig checks that the manual's ConfigMap keeps a bad setting from the stable pods.
@@ -107,7 +102,8 @@ func TestHelmKeepsConfig(t *testing.T) {
 	t.Parallel()
 	configMap, err := framework.ManualBlock("workloads/configmaps.md", `{{- define "web.configName"`)
 	framework.Must(t, err)
-	h, _ := pushBadConfig(t, "helm-hashed", configMap)
+	h := pushBadConfig(t, "helm-hashed", configMap)
+	h.AwaitVersions("good", "good")
 	h.expectHealthy()
 	h.Must(h.rollback())
 	h.Await("the revert", framework.InState(v1alpha1.ReasonStable))

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -57,11 +56,6 @@ func compare(t *testing.T, granted, used, refused map[audit.Right]bool) {
 	for _, r := range slices.Sorted(maps.Keys(refused)) {
 		if !granted[r] {
 			t.Errorf("the controller asks for %q and is refused: grant it, or do not ask", r)
-		}
-	}
-	for r := range used {
-		if strings.HasSuffix(string(r), " configmaps") {
-			t.Errorf("the controller uses %q without versionedConfigMaps.enabled", r)
 		}
 	}
 	for _, r := range slices.Sorted(maps.Keys(granted)) {

@@ -30,6 +30,7 @@ func namespaces() []string { return []string{routed, grpc, native, volume, stran
 
 // unused returns the rights that no scenario uses, each with the reason for granting it.
 func unused() map[audit.Right]string {
+	const kept = "used for configuration that belongs to a version: suites/configmaps keeps some with these roles"
 	const (
 		linkerd  = "used if the cluster serves Linkerd's kinds, which it does not here"
 		istio    = "used if the cluster serves Istio's kinds, which it does not here"
@@ -74,8 +75,15 @@ func unused() map[audit.Right]string {
 		"list control.k8ssandra.io/cassandratasks":       ring,
 		"list keda.sh/scaledobjects":                     "used if the cluster serves that kind: suites/capacity does so with these roles",
 		"patch policy/poddisruptionbudgets/status":       "used if a release loosens a budget: suites/capacity has some, with these roles",
-		"get nodes":            ring,
-		"create pods/eviction": "used in a restart: suites/outages does one with these roles",
+		"get configmaps":                                 kept,
+		"create configmaps":                              kept,
+		"delete configmaps":                              kept,
+		"create secrets":                                 kept,
+		"create weir.dev/configindexes":                  kept,
+		"patch weir.dev/configindexes":                   kept,
+		"delete weir.dev/configindexes":                  kept,
+		"get nodes":                                      ring,
+		"create pods/eviction":                           "used in a restart: suites/outages does one with these roles",
 	}
 	for group, resources := range policyKinds() {
 		for resource := range strings.FieldsSeq(resources) {

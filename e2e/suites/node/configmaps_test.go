@@ -23,7 +23,7 @@ func TestVersionedFile(t *testing.T) {
 	for _, command := range commands(t, "charts/weir/README.md", "Switch from install.yaml") {
 		term.run(command)
 	}
-	term.run("helm upgrade weir " + packedChart + " --namespace weir-system --set versionedConfigMaps.enabled=true")
+	term.run("helm upgrade weir " + packedChart + " --namespace weir-system")
 	f := environmentOf(n).NewFixture(t, "shop")
 	f.Timeout = 3 * time.Minute // The kubelet may take a minute to refresh a volume.
 	awaitController(f, "weir-dev/weir:"+version)

@@ -243,8 +243,8 @@ func readConfig(template *corev1.PodTemplateSpec, version string) {
 	}
 }
 
-// TestConfigOfStable pushes a version and deletes stable's ConfigMap and Secret. Weir must warn about them at
-// the start of the release, and again when a stable pod lacks them. The pods recover once both are restored.
+// TestConfigOfStable pushes a version and deletes stable's ConfigMap and Secret. Weir must report each at
+// once, and again when a stable pod lacks them. The pods recover once both are restored.
 func TestConfigOfStable(t *testing.T) {
 	t.Parallel()
 	f := environment.NewFixture(t, "config")
@@ -263,8 +263,6 @@ func TestConfigOfStable(t *testing.T) {
 	}))
 	r := f.Await("the first step", framework.AtStep(0))
 
-	f.AwaitEvent("LessSafe", "needs ConfigMap config-v1, Secret secret-v1:")
-
 	for _, gone := range []struct {
 		kind   string
 		object client.Object
@@ -274,6 +272,7 @@ func TestConfigOfStable(t *testing.T) {
 		{"secret", &corev1.Secret{ObjectMeta: f.Meta("secret-v1")}, &corev1.Secret{ObjectMeta: f.Meta("secret-v1")}},
 	} {
 		f.Delete(gone.object)
+		f.AwaitEvent("Degraded", gone.object.GetName()+", which is gone")
 		f.Delete(&f.PodsOf(r.Status.Stable.Revision)[0])
 		f.Await("the "+gone.kind+" to be named", func(r *v1alpha1.Rollout) bool {
 			return strings.Contains(framework.Message(r), fmt.Sprintf("%q not found", gone.object.GetName()))

@@ -76,7 +76,7 @@ func prepare(ctx context.Context, s *framework.Sandbox) (err error) {
 	}}
 	paused := framework.PausedMode()
 	env, err = framework.NewEnvironment(ctx, s, framework.Options{
-		ALB: true, VersionedConfigMaps: !paused, WithoutMutatingPolicies: paused,
+		ALB: true, WithoutMutatingPolicies: paused,
 		ControllerArgs: []string{fmt.Sprint("--concurrency=", 2*parallel), "--leader-elect=false"},
 	})
 	if err != nil {

@@ -37,6 +37,7 @@ func TestMain(m *testing.M) {
 // The plugins of both versions work before and after.
 func TestUpgrade(t *testing.T) {
 	expectHeld := rollBackTwice(t)
+	expectKept := deployUnkept(t)
 	ring := startRing(t)
 	// The ring waits two minutes for further changes, which leaves time for the others.
 	routed, native, approved := startRouted(t), startNative(t), startApproved(t)
@@ -89,6 +90,7 @@ func TestUpgrade(t *testing.T) {
 	expectPlugins(approved.Fixture, framework.Name, exitDone, v1alpha1.ReasonStable, "Stable")
 
 	expectHeld()
+	expectKept()
 	ring.finish()
 	for _, r := range []*release{routed, native, approved} {
 		r.NoneFailed()

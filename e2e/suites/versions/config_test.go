@@ -11,7 +11,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestConfigOn130 edits a ConfigMap in place on a cluster that cannot version it. Weir warns, repairs the
+// TestConfigOn130 edits a ConfigMap in place on a cluster that cannot version it. Weir reports the loss, repairs the
 // stable pods after the revert, and refuses versionedConfigMaps with the recipe that works there.
 func TestConfigOn130(t *testing.T) {
 	t.Parallel()
@@ -34,10 +34,11 @@ func TestConfigOn130(t *testing.T) {
 		c.Env, c.EnvFrom = nil, []corev1.EnvFromSource{{ConfigMapRef: &corev1.ConfigMapEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: "web"}}}}
 	}})
 	f.Manage(v1alpha1.RolloutSpec{Steps: framework.HeldPods("1")})
+	f.AwaitKept(f.AwaitObserved().Status.Stable.Revision)
 
 	push("bad", "1")
 	f.Await("the step", framework.AtStep(0))
-	f.AwaitEvent("LessSafe", "both versions use ConfigMap web")
+	f.AwaitEvent("Degraded", "replaced the stable version's content of ConfigMap web")
 	f.Delete(&f.PodsOf(f.Abort().Status.Stable.Revision)[0])
 	f.AwaitVersions("good", "bad")
 	f.Await("the rollback to name the ConfigMap", framework.Mentions("ConfigMap web"))

@@ -153,8 +153,11 @@ func metadataList(kind string) *metav1.PartialObjectMetadataList {
 var deniedByRBAC = regexp.MustCompile(`User "[^"]*" cannot \w+ resource`)
 
 // Message describes an error of [State] to users, with a remedy for refusals of the API server.
-func Message(err error) string {
-	text := Field + ": " + words.Clip(err.Error(), 700)
+func Message(err error) string { return Field + ": " + Describe(err) }
+
+// Describe is like Message, but names no field.
+func Describe(err error) string {
+	text := words.Clip(err.Error(), 700)
 	switch {
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), "exceeded quota"):
 		return text + ": raise the quota, or lower the workload's revisionHistoryLimit, because each revision keeps its copies"

@@ -2,10 +2,8 @@ package template
 
 import (
 	"maps"
-	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 )
@@ -15,6 +13,12 @@ var (
 	hashSuffix = regexp.MustCompile(`-([245-9bcdfghkmt]{10}|[0-9a-f]{8,})$`)
 	// checksumAnnotation matches names such as checksum/config and example.com/secret-hash, but not commit-hash.
 	checksumAnnotation = regexp.MustCompile(`(?i)checksum|(conf|secret).*(hash|sha(\d|$)|md5|digest)|(hash|sha\d*|md5|digest)(sum)?[-_./](conf|secret)`)
+)
+
+// The kinds of a [ConfigRef].
+const (
+	KindConfigMap = "ConfigMap"
+	KindSecret    = "Secret"
 )
 
 // ConfigRef refers to a ConfigMap or Secret.
@@ -111,9 +115,7 @@ func ConfigChecksum(t *corev1.PodTemplateSpec, name string) string {
 		return ref.Kind == "ConfigMap" && ref.Name != name && !hashSuffix.MatchString(ref.Name)
 	})
 	for _, key := range slices.Sorted(maps.Keys(t.Annotations)) {
-		lower := strings.ToLower(key)
-		isOfConfig := strings.Contains(lower, "conf") && !strings.Contains(lower, "secret")
-		if checksumAnnotation.MatchString(key) && (isOnly && isOfConfig || strings.HasSuffix("-"+name, "-"+path.Base(lower))) {
+		if checksumAnnotation.MatchString(key) && isChecksumFor(key, name, isOnly) {
 			return key
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -57,6 +58,13 @@ func StripDeployment(obj any) (any, error) {
 		"kind":       full.GetKind(),
 	}}
 	StripMetadata(slim, full, digest)
+
+	var typed corev1.PodTemplateSpec
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(t, &typed); err != nil {
+		return nil, fmt.Errorf("cannot read spec.template of Deployment %q: %w", full.GetName(), err)
+	}
+	NoteUsage(slim, &typed)
+
 	if err := copyFields(slim, full, kept); err != nil {
 		return nil, err
 	}
@@ -101,6 +109,7 @@ func StripReplicaSet(rs *appsv1.ReplicaSet) (*appsv1.ReplicaSet, error) {
 	}
 	StripMetadata(slim, rs, digest)
 	slim.Annotations[podLabelsAnnotation] = labels.Set(rs.Spec.Template.Labels).String()
+	NoteUsage(slim, &rs.Spec.Template)
 	return slim, nil
 }
 

@@ -20,31 +20,9 @@ spec:
   variables:
     - name: sources
       expression: object.metadata.?annotations['weir.dev/config-maps'].orValue('').split(',').filter(name, name != '')
-    - name: suffix
-      expression: "'-' + object.metadata.labels['weir.dev/config']"
-    # The other variables hold "PATH NAME," for each reference to a source. They are strings because
-    # Kubernetes 1.34 cannot flatten nested lists.
-    - name: volumes
-      expression: >-
-        object.spec.?volumes.orValue([]).transformList(i, volume, volume.?configMap.?name.orValue('') in variables.sources
-        ? 'volumes/' + string(i) + '/configMap ' + volume.configMap.name + ','
-        : volume.?projected.?sources.orValue([]).transformList(j, part, part.?configMap.?name.orValue('') in variables.sources,
-        'volumes/' + string(i) + '/projected/sources/' + string(j) + '/configMap ' + part.configMap.name + ',').join()).join()
-    {{- range list "initContainers" "containers" }}
-    - name: {{ . }}
-      expression: >-
-        object.spec.?{{ . }}.orValue([]).transformList(i, container,
-        container.?envFrom.orValue([]).transformList(j, env, env.?configMapRef.?name.orValue('') in variables.sources,
-        '{{ . }}/' + string(i) + '/envFrom/' + string(j) + '/configMapRef ' + env.configMapRef.name + ',').join()
-        + container.?env.orValue([]).transformList(j, env, env.?valueFrom.?configMapKeyRef.?name.orValue('') in variables.sources,
-        '{{ . }}/' + string(i) + '/env/' + string(j) + '/valueFrom/configMapKeyRef ' + env.valueFrom.configMapKeyRef.name + ',').join()).join()
-    {{- end }}
+    {{- include "weir.configRefVariables" $ | nindent 4 }}
   mutations:
-    - patchType: JSONPatch
-      jsonPatch:
-        expression: >-
-          (variables.volumes + variables.initContainers + variables.containers).split(',').map(ref, ref != '',
-          JSONPatch{op: 'replace', path: '/spec/' + ref.split(' ')[0] + '/name', value: ref.split(' ')[1] + variables.suffix})
+    {{- include "weir.useCopies" "object.metadata.labels['weir.dev/config']" | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-pods") }}
 ---
@@ -86,8 +64,59 @@ spec:
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-leave") }}
 {{- if include "weir.versionedConfigMaps" $ }}
 ---
+# Makes a new pod use the copies that its namespace's ConfigIndex records for its revision. Unlike
+# weir-config-pods, it needs nothing in the template, so it also protects a version that was never
+# released. Without an entry, or if this policy fails, the pod keeps the user's ConfigMaps.
+#
+# The parameter is of Weir's own kind, because the API server stops its cache of a built-in kind for
+# good when the last policy for it is deleted. The binding selects it, although a namespace has only
+# one, because the API server answers a missing name with another request.
+apiVersion: {{ . }}
+kind: MutatingAdmissionPolicy
+metadata:
+  name: weir-config-kept
+  labels: {{- include "weir.labels" $ | nindent 4 }}
+spec:
+  failurePolicy: Ignore # It matches all pods.
+  reinvocationPolicy: IfNeeded
+  paramKind: {apiVersion: weir.dev/v1alpha1, kind: ConfigIndex}
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], resources: [pods], operations: [CREATE]}
+  variables:
+    - name: controllers
+      expression: dyn(object.metadata).?ownerReferences.orValue([]).filter(o, o.?controller.orValue(false))
+    - name: owner
+      expression: variables.controllers[0]
+    # The ReplicaSet of a restart's extra pod is the only one that is not named after its revision.
+    - name: isExtra
+      expression: variables.owner.name.endsWith('-weir-restart')
+    - name: revision
+      expression: >-
+        object.metadata.?labels[?(variables.owner.kind == 'StatefulSet' ? 'controller-revision-hash' : 'pod-template-hash')].orValue('')
+    - name: suffix
+      expression: "variables.isExtra ? '-weir-restart' : '-' + variables.revision"
+    - name: workload
+      expression: >-
+        variables.owner.kind == 'StatefulSet' ? 'StatefulSet/' + variables.owner.name
+        : variables.owner.kind == 'ReplicaSet' && variables.owner.name.endsWith(variables.suffix)
+        ? 'Deployment/' + variables.owner.name.substring(0, size(variables.owner.name) - size(variables.suffix)) : ''
+    - name: kept
+      expression: params.?workloads[?variables.workload].?revisions[?variables.revision].orValue({})
+    - name: sources
+      expression: >-
+        size(variables.controllers) == 0 || !variables.isExtra && variables.kept.?owner.orValue(variables.owner.uid) != variables.owner.uid ? []
+        : variables.kept.?configMaps.orValue({}).filter(name, variables.kept.configMaps[name].?useCopy.orValue(false))
+    {{- include "weir.configRefVariables" $ | nindent 4 }}
+  mutations:
+    {{- include "weir.useCopies" "string(variables.kept.configMaps[ref[1]].hash)" | nindent 4 }}
+---
+{{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-config-kept") }}
+  paramRef: {selector: {}, parameterNotFoundAction: Allow}
+---
 # Records the authenticated user who last changed the content of a ConfigMap that a Rollout lists.
-# That user is the author of the release that follows.
+# That user is the author of the release that follows. The namespace's ConfigIndex has the lists, so
+# that a write is evaluated once, and not for each Rollout.
 apiVersion: {{ . }}
 kind: MutatingAdmissionPolicy
 metadata:
@@ -96,15 +125,15 @@ metadata:
 spec:
   failurePolicy: Ignore # The policy also matches ConfigMaps that no Rollout lists.
   reinvocationPolicy: IfNeeded
-  paramKind: {apiVersion: weir.dev/v1alpha1, kind: Rollout}
+  paramKind: {apiVersion: weir.dev/v1alpha1, kind: ConfigIndex}
   matchConstraints:
     resourceRules:
       - {apiGroups: [""], apiVersions: [v1], resources: [configmaps], operations: [CREATE, UPDATE]}
   matchConditions:
     - name: listed
       expression: >-
-        params.spec.?versionedConfigMaps.orValue([]).exists(entry,
-        entry.endsWith('*') ? request.name.startsWith(entry.replace('*', '')) : request.name == entry)
+        params.?versioned.orValue({}).exists(rollout, params.versioned[rollout].exists(entry,
+        entry.endsWith('*') ? request.name.startsWith(entry.replace('*', '')) : request.name == entry))
         && request.userInfo.username != {{ include "weir.celUsername" $ }}
   variables:
     - name: changedBy
@@ -176,4 +205,28 @@ spec:
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-config-copies" "actions" (list "Deny")) }}
 {{- end }}
+{{- end }}
+{{- if include "weir.readsConfig" . }}
+---
+# No permission to read a Secret leaves out its content. So the controller finds out whether one
+# exists by a dry run of its creation. This policy refuses it a real one.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: weir-config-secrets
+  labels: {{- include "weir.labels" . | nindent 4 }}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+      - {apiGroups: [""], apiVersions: [v1], resources: [secrets], operations: [CREATE]}
+  matchConditions:
+    - name: weir
+      expression: request.userInfo.username == {{ include "weir.celUsername" . }}
+  validations:
+    - expression: request.?dryRun.orValue(false)
+      message: Weir may create a Secret only in a dry run.
+      reason: Forbidden
+---
+{{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-config-secrets" "actions" (list "Deny")) }}
 {{- end }}

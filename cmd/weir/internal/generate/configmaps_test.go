@@ -14,8 +14,9 @@ func TestVersionedConfigMaps(t *testing.T) {
 		return strings.Replace(fake.Deployment, "containers:", "volumes: [{name: v, configMap: {name: "+name+"}}], containers:", 1)
 	}
 	run(t, map[string]testCase{
-		"Suggested": {workload: mounting("app"), want: []string{"# A rollback does not restore ConfigMap app", "!versionedConfigMaps:"}},
+		"Suggested": {workload: mounting("app"), want: []string{"# All versions share ConfigMap app", "!versionedConfigMaps:"}},
+		"Hashed":    {workload: mounting("app-7h2k5m9b4t"), want: []string{"kind: Rollout", "!ConfigMap"}},
 		"ClusterCA": {workload: mounting("kube-root-ca.crt"), want: []string{"kind: Rollout", "!ConfigMap"}},
-		"Kept":      {workload: mounting("app"), objects: []string{rollout}, want: []string{"versionedConfigMaps: - app* - gone", `"gone" matches no`, "!does not restore"}},
+		"Kept":      {workload: mounting("app"), objects: []string{rollout}, want: []string{"versionedConfigMaps: - app* - gone", `"gone" matches no`, "!versions share"}},
 	}, fake.Source(""))
 }

@@ -45,6 +45,11 @@ func (s *State) checkConfigMaps(ctx context.Context, c client.Reader, r *v1alpha
 	if err == nil && (sources.Hash(r.Spec.WorkloadRef) != seen.Sources || len(names) > 0 && template.StampOf(t).Hash != seen.Stamp) {
 		s.Outcome, s.StaleNote = Waiting, "a versioned ConfigMap has changed, and Weir waits for the rest of its push: if this lasts over 10 seconds, run "+
 			words.Command("why", s.Subject.Reference())+", and check that the controller is running"
+
+		// The status loses this cause for a moment with each new template.
+		if missing := sources.Check(&t.Spec); missing != nil {
+			s.StaleNote = missing.Error()
+		}
 	}
 	return s.tolerate("content of the versioned ConfigMaps", err)
 }

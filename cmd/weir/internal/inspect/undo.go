@@ -46,14 +46,9 @@ func UndoWarning(r *v1alpha1.Rollout) string {
 	return ""
 }
 
-// EditedConfig returns the ConfigMaps and Secrets that may have been edited in place since w had the template old.
-func EditedConfig(w *unstructured.Unstructured, old template.Template) []string {
-	return template.EditedConfig(typed(old), templateOf(w))
-}
-
 // ConfigWarnings warns if writing the template old into w leaves an edited ConfigMap or Secret as it is.
 func ConfigWarnings(ctx context.Context, c client.Reader, r *v1alpha1.Rollout, w *unstructured.Unstructured, old template.Template) []string {
-	edited, warnings := EditedConfig(w, old), contentWarnings(ctx, c, w, old)
+	edited, warnings := EditedConfig(ctx, c, w, old), contentWarnings(ctx, c, w, old)
 	if len(edited) == 0 {
 		return warnings
 	}

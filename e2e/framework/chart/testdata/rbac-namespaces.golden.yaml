@@ -80,6 +80,7 @@ rules:
   - approvals
   - rolloutclasses
   - freezes
+  - configindexes
   verbs:
   - get
   - list
@@ -384,6 +385,31 @@ rules:
   - cassandratasks
   verbs:
   - list
+- apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
+  - configindexes
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - create
 - apiGroups:
   - policy
   resources:
@@ -770,6 +796,31 @@ rules:
   - cassandratasks
   verbs:
   - list
+- apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
+  - configindexes
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - create
 - apiGroups:
   - policy
   resources:

@@ -185,6 +185,31 @@ rules:
   verbs:
   - list
 - apiGroups:
+  - ""
+  resources:
+  - configmaps
+  verbs:
+  - get
+  - list
+  - watch
+  - create
+  - delete
+- apiGroups:
+  - weir.dev
+  resources:
+  - configindexes
+  verbs:
+  - get
+  - create
+  - patch
+  - delete
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - create
+- apiGroups:
   - policy
   resources:
   - poddisruptionbudgets
@@ -460,6 +485,7 @@ rules:
   - approvals
   - rolloutclasses
   - freezes
+  - configindexes
   verbs:
   - get
   - list

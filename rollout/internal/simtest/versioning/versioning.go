@@ -72,6 +72,7 @@ func (m *Memory) Observe(in *decide.Input, now Fault) {
 		return
 	}
 	c := &in.Config
+	c.IsFirstLook = m.synced == basis{}
 	problem := decide.Problem{Reason: v1alpha1.ReasonHeld, Field: "spec.versionedConfigMaps", Message: string(m.fault)}
 	switch {
 	case now == Refused:
@@ -120,6 +121,7 @@ func Check(in *decide.Input, d *decide.Decision) error {
 	}
 	plain := *in // It keeps what is only reported, because any status update may cause the write of a token.
 	plain.Config = decide.Config{StableTrouble: in.Config.StableTrouble, Waiting: in.Config.Waiting}
+	plain.Config.IsFirstLook, plain.Config.ReplaceUpTo = in.Config.IsFirstLook, in.Config.ReplaceUpTo
 	if in.Config == plain.Config {
 		return nil
 	}
