@@ -393,6 +393,32 @@ func TestLossBeforeUpgrade(t *testing.T) {
 	})
 }
 
+// TestKeptWithoutIndex loses the index after a rollback, as the restore of a backup by label does.
+func TestKeptWithoutIndex(t *testing.T) {
+	t.Parallel()
+
+	for _, name := range []string{"web", hashedName} {
+		forDeployment(t, func(v *versioned) {
+			v.byDefault(name)
+			v.settle()
+			if name == hashedName {
+				v.pushPruning("bad")
+			} else {
+				v.pushContent(name, "bad")
+			}
+			v.answer(v1alpha1.ActionReject)
+			v.run(time.Minute)
+
+			v.remove(stored[*v1alpha1.ConfigIndex](v.cluster)[0])
+			v.losePods()
+			v.start()
+			v.run(time.Minute)
+			v.want(v1alpha1.ReasonRolledBack, "one one")
+			v.wantLoss()
+		})
+	}
+}
+
 // TestKeptWithoutPolicy checks that Weir reports pods that miss their copies, and does not replace them forever.
 func TestKeptWithoutPolicy(t *testing.T) {
 	t.Parallel()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -31,11 +32,14 @@ func LabelValue(workloadID string) string { return hashOf(workloadID, "", nil) }
 
 func copyName(name, hash string) string { return template.Stamp{Hash: hash}.CopyName(name) }
 
-// listCopies returns the names of a workload's copies.
-func (c Client) listCopies(ctx context.Context, namespace, workloadID string) (sets.Set[string], error) {
-	names := sets.New[string]()
+// checksumAnnotation, on a copy, is the checksum of the revision that it was made for.
+const checksumAnnotation = "weir.dev/checksum"
+
+// listCopies returns the checksum of each of a workload's copies, by its name.
+func (c Client) listCopies(ctx context.Context, namespace, workloadID string) (map[string]string, error) {
+	checksums := map[string]string{}
 	if !c.HasPolicy {
-		return names, nil
+		return checksums, nil
 	}
 
 	list := &metav1.PartialObjectMetadataList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMapList"}}
@@ -44,14 +48,32 @@ func (c Client) listCopies(ctx context.Context, namespace, workloadID string) (s
 	}
 
 	for i := range list.Items {
-		names.Insert(list.Items[i].Name)
+		checksums[list.Items[i].Name] = list.Items[i].Annotations[checksumAnnotation]
 	}
 
-	return names, nil
+	return checksums, nil
 }
 
-// createCopy copies a source for a workload.
-func (c Client) createCopy(ctx context.Context, w *Workload, source *corev1.ConfigMap) error {
+// splitCopyName returns the name of a copy's source, and its hash.
+func splitCopyName(name string) (source, hash string) {
+	at := strings.LastIndex(name, "-")
+	return name[:max(at, 0)], name[at+1:]
+}
+
+// recoverRevisions returns what copies say about their revisions, whose names they do not know. A backup by label has
+// the copies, but not the index.
+func recoverRevisions(checksums map[string]string) map[string]v1alpha1.KeptRevision {
+	revisions := map[string]v1alpha1.KeptRevision{}
+	for name, checksum := range checksums {
+		source, hash := splitCopyName(name)
+		revisions["copy/"+name] = v1alpha1.KeptRevision{Checksum: checksum, ConfigMaps: map[string]v1alpha1.KeptConfigMap{source: {Hash: hash}}}
+	}
+
+	return revisions
+}
+
+// createCopy copies a source for a revision of a workload.
+func (c Client) createCopy(ctx context.Context, w *Workload, source *corev1.ConfigMap, checksum string) error {
 	hash := hashOf(w.id(), source.Name, source)
 	labels := configmaps.CopyLabels(source.Labels)
 	labels[v1alpha1.ConfigLabel] = hash
@@ -60,7 +82,7 @@ func (c Client) createCopy(ctx context.Context, w *Workload, source *corev1.Conf
 	// It has none of the source's annotations, so that no tool takes it for its own.
 	copied := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: source.Namespace, Name: copyName(source.Name, hash), Labels: labels,
+			Namespace: source.Namespace, Name: copyName(source.Name, hash), Labels: labels, Annotations: map[string]string{checksumAnnotation: checksum},
 			OwnerReferences: []metav1.OwnerReference{{APIVersion: appsv1.SchemeGroupVersion.String(), Kind: w.Ref.Kind, Name: w.Ref.Name, UID: w.UID}},
 		},
 		Immutable: new(true), Data: maps.Clone(source.Data), BinaryData: maps.Clone(source.BinaryData),

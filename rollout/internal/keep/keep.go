@@ -115,11 +115,15 @@ func (s *syncer) run(ctx context.Context, last *State) error {
 		return err
 	}
 
-	if s.copies, err = s.listCopies(ctx, s.rollout.Namespace, s.id()); err != nil {
+	checksums, err := s.listCopies(ctx, s.rollout.Namespace, s.id())
+	if err != nil {
 		return err
 	}
 
-	s.old = s.usableRevisions(index.Workloads[s.id()])
+	s.copies = sets.KeySet(checksums)
+	if s.old = s.usableRevisions(index.Workloads[s.id()]); len(s.old) == 0 {
+		s.old = recoverRevisions(checksums)
+	}
 	if _, isRecorded := s.old[s.Target]; s.Target != last.target && (last.target != "" || !isRecorded) {
 		s.pushedAt = s.now
 	}
@@ -185,7 +189,7 @@ func (s *syncer) ensureCopies(ctx context.Context, planned map[string]v1alpha1.K
 		revision.Since, revision.Revised = old.Since, old.Revised
 
 		for name, kept := range revision.ConfigMaps {
-			hasCopy, before := s.ensureCopy(ctx, name, kept.Hash), old.ConfigMaps[name]
+			hasCopy, before := s.ensureCopy(ctx, name, kept.Hash, revision.Checksum), old.ConfigMaps[name]
 			kept.UseCopy = kept.UseCopy && hasCopy
 			revision.ConfigMaps[name] = kept
 
@@ -202,7 +206,7 @@ func (s *syncer) ensureCopies(ctx context.Context, planned map[string]v1alpha1.K
 }
 
 // ensureCopy reports whether a copy exists, or could be made.
-func (s *syncer) ensureCopy(ctx context.Context, name, hash string) bool {
+func (s *syncer) ensureCopy(ctx context.Context, name, hash, checksum string) bool {
 	if s.copies.Has(copyName(name, hash)) {
 		return true
 	}
@@ -210,7 +214,7 @@ func (s *syncer) ensureCopy(ctx context.Context, name, hash string) bool {
 		return false
 	}
 
-	if err := s.createCopy(ctx, s.Workload, s.content[name]); err != nil {
+	if err := s.createCopy(ctx, s.Workload, s.content[name], checksum); err != nil {
 		s.state.Err = cmp.Or(s.state.Err, err)
 		return false
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/fence"
@@ -54,7 +55,7 @@ func (c Client) Leave(ctx context.Context, namespace, rollout string) error {
 		}
 
 		// Any other copy has stayed for a pod.
-		unneeded := copies.Intersection(copiesOf(index.Workloads[id].Revisions)).Difference(copiesOf(after.Workloads[id].Revisions))
+		unneeded := sets.KeySet(copies).Intersection(copiesOf(index.Workloads[id].Revisions)).Difference(copiesOf(after.Workloads[id].Revisions))
 		if err := c.deleteCopies(ctx, fence.NoOwner, namespace, unneeded, pods[id]); err != nil {
 			return err
 		}

@@ -103,9 +103,9 @@ func hasOtherContent(pod *corev1.Pod, revision v1alpha1.KeptRevision, copies []s
 			return false
 		}
 
-		at := strings.LastIndex(name, "-")
-		kept := revision.ConfigMaps[name[:at]]
+		source, hash := splitCopyName(name)
+		kept := revision.ConfigMaps[source]
 
-		return kept.Hash != "" && kept.Hash != name[at+1:]
+		return kept.Hash != "" && kept.Hash != hash
 	})
 }
