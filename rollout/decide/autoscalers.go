@@ -21,16 +21,23 @@ func (o *observation) autoscalerProblem() *Problem {
 	return nil
 }
 
-// mayWaitForAutoscaler reports whether a release is in steps that can wait. A promotion, a revert and a fix are over
-// before an autoscaler scales down, and a service that is down has nothing to lose.
+// mayWaitForAutoscaler reports whether a release is in steps that can wait. In an incident, waiting would prolong the
+// harm, so the canary keeps its pods instead.
 func (o *observation) mayWaitForAutoscaler() bool {
-	isUrgent := o.shortcut() != shortcutNone || o.approvals.Command(v1alpha1.ActionPromote) != nil
+	isIncident := o.shortcut() != shortcutNone || o.stableFailure() != ""
+	isUrgent := isIncident || o.approvals.Command(v1alpha1.ActionPromote) != nil
 	return o.stage == v1alpha1.StageProgressing && !isUrgent && o.fallback() == fallbackNone
 }
 
 // dropAutoscalerProblems removes the problems of autoscalers from the input, unless they are to stop the steps.
 func (d *decider) dropAutoscalerProblems() {
 	if d.autoscalerProblem() != nil && !d.mayWaitForAutoscaler() {
+		d.isUnmeasured = true
 		d.in.Problems = slices.DeleteFunc(slices.Clone(d.in.Problems), isOfAutoscaler)
 	}
+}
+
+// keepsUnmeasuredPods reports whether the canary must not shrink with the workload, because the autoscaler misses its traffic.
+func (d *decider) keepsUnmeasuredPods() bool {
+	return d.isUnmeasured && d.in.Route.exposes() && !d.isSharingReplicas()
 }

@@ -66,6 +66,8 @@ type decider struct {
 	toAnswer gate.Approvals
 	// needsConfig is true if the template waits for its versioned ConfigMaps.
 	needsConfig bool
+	// isUnmeasured is true if the release goes on although an autoscaler does not measure the canary.
+	isUnmeasured bool
 	// isPropagating is true if anything waits for the load balancer.
 	isPropagating bool
 	// isPromotionDue is true if nothing but a Freeze or the lack of a slot can delay a promote command.

@@ -269,7 +269,7 @@ func (d *decider) followReplicas() {
 		d.strategy.size(size, "the step needs more pods")
 	case c.Size < size:
 		d.ensure(goal{canaryToken: d.st.Record.TermSeq, wait: d.waiting}) // The gate stays on show.
-	case c.Size > size:
+	case c.Size > size && !d.keepsUnmeasuredPods():
 		d.ensureSize(routesKept)
 	}
 }

@@ -16,7 +16,7 @@ const ConditionType = "weir.dev/ExtraPodsDiscounted"
 
 const (
 	// longLease is for the extra pods. They stay discounted through an outage of Weir.
-	longLease = time.Hour
+	longLease = 20 * time.Minute
 	// shortLease is for a pod that is discounted in place of a missing one. Without Weir, that must end soon.
 	shortLease = 4 * time.Minute
 	// clockSkew tells the entries apart: one that lies no further ahead is an eviction.
@@ -32,7 +32,15 @@ const (
 
 // NeedsPlan reports whether [Plan] may change a budget. It needs no pods.
 func NeedsPlan(budget *policyv1.PodDisruptionBudget, releases []Release) bool {
-	return IsDiscounting(&budget.Status) || surplus(budget, releases) > 0
+	return IsDiscounting(&budget.Status) || isTooLoose(budget, releases)
+}
+
+// isTooLoose reports whether a budget allows more evictions than between releases, or that of all pods of a version.
+func isTooLoose(budget *policyv1.PodDisruptionBudget, releases []Release) bool {
+	spared := budget.Status.ExpectedPods - budget.Status.DesiredHealthy
+	mayGo := func(s Set) bool { return s.keepsOnePod() && s.Size <= spared }
+
+	return surplus(budget, releases) > 0 || slices.ContainsFunc(releases, func(r Release) bool { return slices.ContainsFunc(r.Sets, mayGo) })
 }
 
 // IsDiscounting reports whether a status has the condition [ConditionType].
@@ -52,7 +60,7 @@ func Plan(now time.Time, budget *policyv1.PodDisruptionBudget, releases []Releas
 	})
 
 	wanted := discounts(now, budget, releases, pods)
-	isNeeded := surplus(budget, releases) > 0
+	isNeeded := isTooLoose(budget, releases)
 	if isNeeded == IsDiscounting(old) && maps.EqualFunc(current, wanted, isLeaseCurrent) && !hasUncountedEviction(old) {
 		return nil
 	}
@@ -70,8 +78,13 @@ func Plan(now time.Time, budget *policyv1.PodDisruptionBudget, releases []Releas
 		}
 	}
 
+	// Before Kubernetes raises the number, no eviction may pass: the policy would not notice it in that update.
+	if healthy > old.DesiredHealthy+old.DisruptionsAllowed {
+		healthy = old.DesiredHealthy
+	}
+
 	// With these two in step, the policy admits the next update by Kubernetes.
-	status.CurrentHealthy = min(healthy, old.DesiredHealthy+old.DisruptionsAllowed)
+	status.CurrentHealthy = healthy
 	status.DisruptionsAllowed = max(0, status.CurrentHealthy-old.DesiredHealthy)
 
 	setCondition(now, status, isNeeded)
@@ -118,7 +131,7 @@ func setCondition(now time.Time, status *policyv1.PodDisruptionBudgetStatus, isN
 // discounts returns the pods to discount, with the length of their leases.
 func discounts(now time.Time, budget *policyv1.PodDisruptionBudget, releases []Release, pods []Pod) leases {
 	extra, found := surplus(budget, releases), leases{}
-	if extra <= 0 {
+	if !isTooLoose(budget, releases) {
 		return found
 	}
 
@@ -133,12 +146,36 @@ func discounts(now time.Time, budget *policyv1.PodDisruptionBudget, releases []R
 		otherStarting = append(otherStarting, r.podsWhere(pods, func(s Set, p Pod) bool { return !s.IsMain && !p.IsReady })...)
 	}
 
+	excess = max(excess, excessForLastPods(now, budget, releases, pods))
+
 	// A starting pod is discounted ahead of time, because Weir may be down when it becomes ready.
 	ready := found.add(otherReady, min(extra, excess), longLease)
 	found.add(otherStarting, extra-ready, longLease)
+	found.add(otherStarting, maxDiscounted, shortLease)
 	found.add(slices.Concat(otherReady, mainReady), excess-ready, shortLease)
 
 	return found
+}
+
+// excessForLastPods returns how many pods to discount, so that no version with a share of the traffic loses all of its own.
+func excessForLastPods(now time.Time, budget *policyv1.PodDisruptionBudget, releases []Release, pods []Pod) (excess int32) {
+	allowed := -budget.Status.DesiredHealthy
+	for _, pod := range pods {
+		if pod.IsReady {
+			allowed++
+		}
+	}
+
+	for _, release := range releases {
+		for _, set := range release.Sets {
+			if set.keepsOnePod() {
+				_, down := set.count(now, pods)
+				excess = max(excess, allowed-(set.Size-1-down))
+			}
+		}
+	}
+
+	return excess
 }
 
 // leases has the time for which each pod is discounted.

@@ -155,6 +155,7 @@ func (r *Reconciler) sets(ctx context.Context, rollout *v1alpha1.Rollout, select
 			Size:        *set.Spec.Replicas,
 			Pods:        set.Status.Replicas,
 			IsMain:      set.Labels[template.HashLabel] == MainRevision(&rollout.Status),
+			IsUntried:   set.Labels[template.HashLabel] == UntriedRevision(&rollout.Status),
 			HasOwnScale: controller == nil || controller.Kind != v1alpha1.KindDeployment,
 			IsRefused:   slices.ContainsFunc(set.Status.Conditions, isReplicaFailure),
 		})

@@ -40,6 +40,7 @@ func (a app) objects(t *testing.T) []client.Object {
 	rollout.Status.Workload.UID = types.UID(a.name)
 	rollout.Status.Stable.Revision, rollout.Status.Canary.Revision = "stable", "canary"
 	rollout.Status.Release.Stage = v1alpha1.StageProgressing
+	rollout.Status.Release.StepIndex = 1
 	if a.edit != nil {
 		a.edit(&rollout.Status)
 	}
@@ -133,6 +134,8 @@ func TestDiscounts(t *testing.T) {
 		s.Record.DesiredWeight, s.Release.VerifiedAt = v1alpha1.FullWeight, new(metav1.NewMicroTime(start))
 	}
 	asFallback := func(s *v1alpha1.RolloutStatus) { s.Record.StandIn = "canary" }
+	untried := func(s *v1alpha1.RolloutStatus) { s.Release.StepIndex = 0 }
+	twoUnavailable := policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}, MaxUnavailable: new(intstr.FromInt32(2))}
 	oneUnavailable := policyv1.PodDisruptionBudgetSpec{Selector: &metav1.LabelSelector{}, MaxUnavailable: new(intstr.FromInt32(1))}
 	ofCanary := minAvailable("1")
 	ofCanary.Selector.MatchLabels = map[string]string{template.HashLabel: "canary"}
@@ -143,14 +146,16 @@ func TestDiscounts(t *testing.T) {
 		elapsed time.Duration
 		want    string
 	}{
-		"FirstStep":      {minAvailable("1"), []app{{"a", "rr", "r", nil}}, 0, "1 a-canary0:60m"},
-		"Percentage":     {minAvailable("50%"), []app{{"a", "rr", "rr", nil}}, 0, "1 a-canary0:60m"},
-		"FullWeight":     {minAvailable("1"), []app{{"a", "rr", "rr", atFullWeight}}, 0, "1 a-stable0:60m a-stable1:60m"},
-		"StableLacksPod": {minAvailable("1"), []app{{"a", "rs", "r", nil}}, time.Hour, "0 a-canary0:60m"},
-		"CanaryStarts":   {minAvailable("1"), []app{{"a", "rr", "s", nil}}, 0, "0 a-canary0:60m a-stable0:4m"},
-		"CanaryIsStuck":  {minAvailable("1"), []app{{"a", "rr", "s", nil}}, replacementTime, "1 a-canary0:60m"},
-		"StableIsBroken": {minAvailable("1"), []app{{"a", "ss", "rr", asFallback}}, replacementTime, "1 a-stable0:60m a-stable1:60m"},
-		"TwoReleases":    {minAvailable("3"), []app{{"a", "rr", "r", nil}, {"b", "rr", "r", nil}}, 0, "1 a-canary0:60m b-canary0:60m"},
+		"FirstStep":      {minAvailable("1"), []app{{"a", "rr", "r", nil}}, 0, "1 a-canary0:20m"},
+		"Percentage":     {minAvailable("50%"), []app{{"a", "rr", "rr", nil}}, 0, "1 a-canary0:20m"},
+		"FullWeight":     {minAvailable("1"), []app{{"a", "rr", "rr", atFullWeight}}, 0, "1 a-stable0:20m a-stable1:20m"},
+		"StableLacksPod": {minAvailable("1"), []app{{"a", "rs", "r", nil}}, time.Hour, "0 a-canary0:20m"},
+		"CanaryStarts":   {minAvailable("1"), []app{{"a", "rr", "s", nil}}, 0, "0 a-canary0:20m a-stable0:4m"},
+		"UntriedCanary":  {minAvailable("1"), []app{{"a", "rr", "s", untried}}, 0, "1 a-canary0:20m"},
+		"LastCanaryPod":  {twoUnavailable, []app{{"a", "rr", "rr", nil}}, 0, "1 a-canary0:4m"},
+		"CanaryIsStuck":  {minAvailable("1"), []app{{"a", "rr", "s", nil}}, replacementTime, "1 a-canary0:20m"},
+		"StableIsBroken": {minAvailable("1"), []app{{"a", "ss", "rr", asFallback}}, replacementTime, "1 a-stable0:20m a-stable1:20m"},
+		"TwoReleases":    {minAvailable("3"), []app{{"a", "rr", "r", nil}, {"b", "rr", "r", nil}}, 0, "1 a-canary0:20m b-canary0:20m"},
 		"StrictAlready":  {oneUnavailable, []app{{"a", "rr", "rr", nil}}, 0, "1"},
 		"OnlyOfCanary":   {ofCanary, []app{{"a", "", "rr", nil}}, 0, "1"},
 	} {
@@ -171,14 +176,16 @@ func TestDiscounts(t *testing.T) {
 func TestLeasesAreRenewedAndReturned(t *testing.T) {
 	f := newFixture(t, minAvailable("1"), app{"a", "rr", "r", nil})
 	f.reconcileAfter(0)
-	if got, want := f.reconcileAfter(longLease/2), "1 a-canary0:60m"; got != want {
+	if got, want := f.reconcileAfter(longLease/2), "1 a-canary0:20m"; got != want {
 		t.Errorf("after half of the lease: got %q, want %q", got, want)
 	}
 
 	if err := f.client.Delete(t.Context(), &v1alpha1.Rollout{ObjectMeta: metav1.ObjectMeta{Name: "a"}}); err != nil {
 		t.Fatal(err)
 	}
-	if got := f.reconcileAfter(longLease / 2); got != "1" || IsDiscounting(&f.budget.Status) {
+
+	// Kubernetes then counts again.
+	if got := f.reconcileAfter(longLease / 2); got != "0" || IsDiscounting(&f.budget.Status) {
 		t.Errorf("without the Rollout, the status is %+v", f.budget.Status)
 	}
 }

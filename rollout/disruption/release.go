@@ -24,6 +24,8 @@ type Set struct {
 	Size, Pods int32
 	// IsMain is true for the version that users depend on. See [MainRevision].
 	IsMain bool
+	// IsUntried is true for a canary that has yet to serve. No drain waits for its pods.
+	IsUntried bool
 	// HasOwnScale is true unless the Deployment controls the ReplicaSet. A budget then expects its pods on top.
 	HasOwnScale bool
 	// IsRefused is true if the API server refuses its pods.
@@ -53,6 +55,20 @@ func MainRevision(status *v1alpha1.RolloutStatus) string {
 		return status.Stable.Revision
 	}
 }
+
+// UntriedRevision returns the canary's revision until its first step has its pods and its traffic, and else "".
+func UntriedRevision(status *v1alpha1.RolloutStatus) string {
+	release := &status.Release
+	isAtFirstStep := release.Stage == v1alpha1.StageProgressing && release.StepIndex == 0
+	if !isAtFirstStep || release.VerifiedAt != nil || status.Record.Lowered {
+		return ""
+	}
+
+	return status.Canary.Revision
+}
+
+// keepsOnePod reports whether a drain must leave the set a pod, even if the budget spares as many as it has.
+func (s *Set) keepsOnePod() bool { return !s.IsMain && !s.IsUntried && s.Size > 1 }
 
 // extraPods returns how many pods the release adds once all are running.
 func (r *Release) extraPods() int32 {
@@ -106,6 +122,10 @@ func (s *Set) count(now time.Time, pods []Pod) (ready, down int32) {
 
 	if s.IsMain {
 		return ready, max(0, s.Size-ready)
+	}
+
+	if s.IsUntried {
+		return ready, 0
 	}
 
 	expected := s.Size

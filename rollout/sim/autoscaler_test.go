@@ -120,7 +120,8 @@ func (env *environment) checkMeasured(in *decide.Input, d *decide.Decision) {
 
 	st := statusAfter(in, d)
 	stableServes := slices.ContainsFunc(in.Sets, func(s decide.Set) bool { return s.Hash == st.Stable.Revision && min(s.Size, s.Available) > 0 })
-	isUrgent := st.Release.IsRevert() || st.Release.StableFailing != "" || env.wasRequested(v1alpha1.ActionPromote, st)
+	isUrgent := st.Release.IsRevert() || st.Release.StableFailing != "" || st.Release.Watch.Degraded != "" ||
+		env.wasRequested(v1alpha1.ActionPromote, st)
 	if stageOf(st) == v1alpha1.StageProgressing && stableServes && st.Record.StandIn == "" && !isUrgent {
 		env.violate("NoWeightForUnmeasuredCanary", "release %d gets weight that the autoscaler does not see", st.Release.Number)
 	}

@@ -45,7 +45,8 @@ func (env *environment) checkDrains(st *v1alpha1.RolloutStatus) {
 		if s := &all.list[i]; s.size > 0 && s.ownerUID == t.uid {
 			release.Sets = append(release.Sets, disruption.Set{
 				Name: fmt.Sprint("set", len(ready)), Size: s.size, Pods: s.size,
-				IsMain: s.hash.String() == disruption.MainRevision(st), HasOwnScale: s.owner != decide.OwnerTarget,
+				IsMain: s.hash.String() == disruption.MainRevision(st), IsUntried: s.hash.String() == disruption.UntriedRevision(st),
+				HasOwnScale: s.owner != decide.OwnerTarget,
 			})
 			ready = append(ready, min(s.available, s.size))
 		}
@@ -163,11 +164,12 @@ func (d *drain) run(isWeirUp bool) (invariant, problem string) {
 	return "", ""
 }
 
-// taken returns the missing pods of the main version, and those of other versions that the drain has taken.
+// taken returns the missing pods of the main version, and those that the drain has taken from others that have served.
 func (d *drain) taken() (n int32) {
 	main := d.release.Sets[slices.IndexFunc(d.release.Sets, func(s disruption.Set) bool { return s.IsMain })]
 	for _, pod := range d.pods {
-		if !pod.IsReady && (pod.Set == main.Name || d.replacements[pod.Name]) {
+		isUntried := slices.ContainsFunc(d.release.Sets, func(s disruption.Set) bool { return s.Name == pod.Set && s.IsUntried })
+		if !pod.IsReady && (pod.Set == main.Name || d.replacements[pod.Name] && !isUntried) {
 			n++
 		}
 	}

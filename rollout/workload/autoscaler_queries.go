@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -179,10 +180,21 @@ func (c *Client) scalersOf(ctx context.Context, s *snapshot) (*scalers, error) {
 		}
 	}
 
+	horizontal = slices.DeleteFunc(horizontal, neverShrinks)
 	found.horizontal, found.queries = horizontal, slices.Concat(queries, annotatedQueries(horizontal))
 	c.scalers.Add(s.target.UID, found)
 
 	return found, nil
+}
+
+// neverShrinks reports whether an autoscaler removes no pods, whatever it measures.
+func neverShrinks(autoscaler autoscalingv2.HorizontalPodAutoscaler) bool {
+	spec := &autoscaler.Spec
+	if spec.Behavior != nil && spec.Behavior.ScaleDown != nil && ptr.Deref(spec.Behavior.ScaleDown.SelectPolicy, "") == autoscalingv2.DisabledPolicySelect {
+		return true
+	}
+
+	return replicas(spec.MinReplicas) == spec.MaxReplicas
 }
 
 // unreadScalerWarnings warns if autoscalerProblems was not allowed to list a kind of autoscaler.

@@ -60,7 +60,8 @@ func changesRoles(e event.UpdateEvent) bool {
 	after, _ := e.ObjectNew.(*v1alpha1.Rollout)
 
 	return disruption.MayAddPods(before) != disruption.MayAddPods(after) ||
-		disruption.MainRevision(&before.Status) != disruption.MainRevision(&after.Status)
+		disruption.MainRevision(&before.Status) != disruption.MainRevision(&after.Status) ||
+		disruption.UntriedRevision(&before.Status) != disruption.UntriedRevision(&after.Status)
 }
 
 // budgetsOf maps a ReplicaSet to the budgets that select its pods, and a Rollout to all budgets of its namespace.

@@ -160,3 +160,22 @@ func TestDrainWithoutWeir(t *testing.T) {
 		}
 	}
 }
+
+// TestRefusalEnds checks that a drain goes on without Weir, although an evicted canary pod is never replaced.
+func TestRefusalEnds(t *testing.T) {
+	f, r := releaseWithBudget(t, "drain-refusal", "selector: {matchLabels: {app: shop}}, minAvailable: 1", framework.RouteRefs(), 1)
+	awaitOneEviction(f)
+	f.Suspend("stop", "start", framework.ControllerName)
+	f.MustKubectl(framework.Admin, "", "create", "quota", "no-replacement", "--hard=pods=0")
+
+	expectOneEviction(f, slices.Concat(f.PodsOf(r.Status.Canary.Revision), f.PodsOf(r.Status.Stable.Revision)))
+
+	f.Eventually("the refusal to be older", func(ctx context.Context) error {
+		var budget policyv1.PodDisruptionBudget
+		f.Get(framework.Name, &budget)
+		refusal := meta.FindStatusCondition(budget.Status.Conditions, policyv1.DisruptionAllowedCondition)
+		refusal.LastTransitionTime.Time = refusal.LastTransitionTime.Add(-3 * time.Minute)
+		return f.Admin.Status().Update(ctx, &budget)
+	})
+	awaitOneEviction(f)
+}

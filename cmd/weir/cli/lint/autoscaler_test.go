@@ -42,6 +42,7 @@ spec: {parentRefs: [{name: edge}], rules: [{backendRefs: [{name: web, port: 80}]
 		"Selector":      {routed + external("{matchLabels: {service: web}}"), "[{key: service, operator: In, values: [web, web-canary]}]"},
 		"Expression":    {routed + external("{matchExpressions: [{key: job, operator: In, values: [web]}]}"), "[{key: job, operator: In, values: [web, web-canary]}]"},
 		"WideSelector":  {routed + external("{matchExpressions: [{key: service, operator: In, values: [web, web-canary]}]}"), ""},
+		"FixedSize":     {routed + external("{matchLabels: {service: web}}") + "  minReplicas: 9\n", ""},
 		"Queue":         {routed + external("{matchLabels: {queue: web}}"), ""},
 	} {
 		switch got, _ := check(t, l, strings.NewReader(c.files)); {
