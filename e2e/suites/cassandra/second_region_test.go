@@ -123,7 +123,7 @@ func TestWithdrawnChange(t *testing.T) {
 	f.expectOnly(eu1, maxPods)
 }
 
-// TestRegionByRegion pushes a change right after a major compaction, and to the second region only when the first
+// TestRegionByRegion pushes a change after a major compaction, and to the second region only when the first
 // has finished.
 func TestRegionByRegion(t *testing.T) {
 	f := twoRegions(t)
@@ -133,17 +133,18 @@ func TestRegionByRegion(t *testing.T) {
 	for _, id := range firstRegion {
 		f.nodetool(id, "compact", "shop")
 	}
+	f.pollNodes("the nodes to report the compaction", func() bool {
+		return !slices.ContainsFunc(f.cql(eu1, "SELECT dc, load FROM system_views.gossip_info"), func(row map[string]any) bool {
+			load, _ := strconv.ParseFloat(fmt.Sprint(row["load"]), 64)
+			return row["dc"] == "eu-1" && load > 5<<20
+		})
+	})
 	change := env("CONFIG", "concurrent_compactors: 1")
 	f.push(change, "eu-1")
 	f.AwaitEnd()
 	f.ExpectRestarts(firstRegion...)
 
 	f.push(change, "us-1")
-	f.AwaitStatus("a decision", func(now *status) bool { return now.Wait.Gate == "next-region" || now.Wait.Reason == v1alpha1.WaitHeld })
-	if f.Object.Status.Wait.Reason == v1alpha1.WaitHeld { // The loads at the first restart can be from before the compaction.
-		f.expectWhy("eu-1 has less data than before its update")
-		f.weirAs(framework.Admin, 0, "approve", regexp.MustCompile(`finding-\w+`).FindString(f.weir("why")), "--yes")
-	}
 	f.AwaitStatus("the approval", func(now *status) bool {
 		if strings.Contains(now.WaitingFor, "a new template") {
 			t.Errorf("the release waits for %s", now.WaitingFor)

@@ -36,9 +36,9 @@ func (d *decider) provenAt(n *node) time.Time {
 	up := later(d.readyChangedAt(n, f), exit.Ended)
 	uptime := d.waits.Ill
 
-	// A node that crashes every ten minutes proves nothing in five. Only an old node can wait for longer, because
-	// the new template may end its crashes.
-	if run := exit.Ended.Sub(exit.Started); hasRestarted && run < shortRun && d.isOld(n) {
+	// A node that crashes every ten minutes proves nothing in five. The crashes of an updated node are a finding
+	// instead, which a user can accept.
+	if run := exit.Ended.Sub(exit.Started); hasRestarted && run < shortRun && !d.hasChange(n) {
 		uptime = max(uptime, run+run/4)
 	}
 
@@ -67,6 +67,7 @@ func (d *decider) whyCrashing(n *node) (o *ring.Obstacle) {
 			o = &ring.Obstacle{
 				Kind: WarmingUp, Node: other.pods()[0], Until: until, Short: other.title() + " to stay up",
 				Message: other.title() + " has crashed repeatedly. Another crash during a restart could cost the quorum.",
+				Remedy:  "If it goes on crashing, repair it, or push a template that fixes it.",
 			}
 		}
 	}

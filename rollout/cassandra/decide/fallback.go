@@ -113,8 +113,8 @@ func (d *decider) recordFailedRollback(n *node, r *v1alpha1.RestartingNode) {
 	if !isRollback || n.pod.Revision != r.Revision {
 		return
 	}
-	if f := d.fact(n); f != nil && f.Cordoned {
-		return // No template would start there.
+	if f := d.fact(n); r.WasUpdated || f != nil && f.Cordoned {
+		return // The node would start with no template.
 	}
 
 	d.edit().FailedRollback = &v1alpha1.FailedRollback{Pod: n.pods()[0], Revision: r.Revision, Time: *gate.Second(d.in.Now)}

@@ -327,11 +327,11 @@ func (d *decider) handleFailedStart(n *node, r *v1alpha1.RestartingNode) bool {
 // giveUpAndResume gives up on a node that fails with its old template too. The change was not at fault,
 // so the release continues when the node is back, unless a user or crashes have stopped it.
 func (d *decider) giveUpAndResume(n *node, trouble string) bool {
-	if len(d.editedConfig(n.set)) > 0 { // Both templates have read the edit, which may well be the cause.
-		return d.giveUp(n, trouble)
-	}
 	if d.stage() != v1alpha1.StageRollingBack || d.rollsBackRunning() {
 		d.recordFailedRollback(n, d.restartOf(n))
+		return d.giveUp(n, trouble)
+	}
+	if len(d.editedConfig(n.set)) > 0 { // Both templates have read the edit, which may well be the cause.
 		return d.giveUp(n, trouble)
 	}
 	left := false

@@ -135,10 +135,16 @@ func (d *decider) adoptResult() {
 func (d *decider) becomeIdle() {
 	st := d.edit()
 	r := &st.Release
-	r.Stage, r.Cause, r.Formats, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, nil, ""
-	r.MajorVersion, r.Passed = 0, nil
-	st.FailedRollback, r.Finishing = nil, false
+	r.Stage, r.Cause, r.Gates, r.SafetyGates, r.VerifiedAt, r.StepName = v1alpha1.StageIdle, "", nil, nil, nil, ""
+	r.Finishing = false
 	d.removeJobs(func(j v1alpha1.NodeJobStatus) bool { return j.State != v1alpha1.NodeJobRunning })
+	d.makeStable()
+}
+
+// makeStable makes the newest templates the stable ones, so that nothing takes a node back behind them.
+func (d *decider) makeStable() {
+	st := d.edit()
+	st.Release.Formats, st.Release.MajorVersion, st.Release.Passed, st.FailedRollback = nil, 0, nil, nil
 	d.forgetFallbacks()
 	for i := range st.Datacenters {
 		st.Datacenters[i].GatesPending, st.Datacenters[i].Update.Acceptances = false, 0

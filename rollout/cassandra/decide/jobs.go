@@ -98,16 +98,26 @@ func (d *decider) queueFinalJobs() {
 	}
 
 	d.resetJobs()
+	d.makeStable()
 	d.edit().Release.Finishing = true
 	for i := range d.nodes {
 		d.queueJob(&d.nodes[i], v1alpha1.AfterRelease)
 	}
 }
 
-// hasJobsLeft reports whether a Job runs, or has yet to succeed.
+// yieldToPush ends a release that has only its last Jobs left, if a template has changed. The next release runs them.
+func (d *decider) yieldToPush() {
+	isPushed := slices.ContainsFunc(d.datacenters(), func(dc v1alpha1.CassandraDatacenter) bool { return d.hasChanged(dc.Name) })
+	if d.st.Release.Finishing && isPushed {
+		d.addHistory(v1alpha1.ResultPromoted, "")
+		d.begin()
+	}
+}
+
+// hasJobsLeft reports whether a Job that is due has yet to succeed.
 func (d *decider) hasJobsLeft() bool {
 	return slices.ContainsFunc(d.st.Jobs, func(j v1alpha1.NodeJobStatus) bool {
-		return j.State == v1alpha1.NodeJobRunning || j.State != v1alpha1.NodeJobSucceeded && d.isJobDue(&j)
+		return j.State != v1alpha1.NodeJobSucceeded && d.isJobDue(&j)
 	})
 }
 
@@ -134,7 +144,7 @@ func (d *decider) isJobDue(j *v1alpha1.NodeJobStatus) bool {
 // ensureJobs runs the queue, and reports whether all its Jobs have succeeded. If not, it waits.
 func (d *decider) ensureJobs() bool {
 	if d.st.RunningJob() != nil && !d.followJob() {
-		return false
+		return !d.hasJobsLeft() // A Job that is no longer due keeps only other Jobs waiting.
 	}
 
 	d.removeJobs(func(j v1alpha1.NodeJobStatus) bool { return !d.isJobDue(&j) })
@@ -213,6 +223,9 @@ func (d *decider) awaitJob(j *v1alpha1.NodeJobStatus, seen *gate.Job) {
 	default:
 		w.until = seen.Created.Add(seen.Timeout).Add(jobGrace)
 		d.wake(w.until)
+		if !d.isJobDue(j) {
+			w.remedy = "The release no longer needs it. To end it, run " + d.kubectl(j.Pod.Datacenter, "delete job/"+j.Name) + "."
+		}
 		if !d.in.Now.Before(w.until) {
 			w.reason, w.summary, w.until = WaitHeld, "The Job for "+title(j.Pod)+" does not end", time.Time{}
 			w.remedy = "Look at " + d.kubectl(j.Pod.Datacenter, "describe job/"+j.Name) + ". If you delete it, Weir starts it again."

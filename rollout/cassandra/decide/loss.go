@@ -56,11 +56,25 @@ func baselineOf(dc *v1alpha1.CassandraDatacenterStatus, datacenter string) int64
 // hasChange reports whether n is known to run the change of the release.
 func (d *decider) hasChange(n *node) bool { return d.isWatched(n) && d.isUpdated(n) }
 
+// awaitLoads reports whether an updated node has yet to report its load after a start, and if so waits.
+func (d *decider) awaitLoads() bool {
+	n := firstOf(d.nodes, func(n *node) bool {
+		f := d.fact(n)
+		return f.IsUp() && f.Load == 0 && d.updateOfNode(n).Load > 0 && d.hasChange(n)
+	})
+	if n == nil {
+		return false
+	}
+
+	d.awaitRing(&ring.Obstacle{Kind: ring.LoadUnknown, Node: n.pods()[0], Short: n.title() + " to report its load"}, "")
+
+	return true
+}
+
 // nodeLossFinding returns the finding for an updated node of dc that has lost most of its data, or nil.
 func (d *decider) nodeLossFinding(dc *v1alpha1.CassandraDatacenterStatus) *finding {
 	for _, u := range dc.UpdatedNodes {
-		lack := d.in.Ring.WhyLacksData(dc.Name, u.Pod, u.Load)
-		if lack == nil || lack.Kind != ring.DataMissing {
+		if !d.in.Ring.HasLostData(dc.Name, u.Pod, u.Load) {
 			continue
 		}
 
@@ -74,7 +88,8 @@ func (d *decider) nodeLossFinding(dc *v1alpha1.CassandraDatacenterStatus) *findi
 			datacenter: dc.Name, condition: lossCondition,
 			wait: wait{
 				short: "a decision about the data of " + n.title(), pods: n.pods(),
-				summary: "Node " + n.title() + " has lost most of its data", detail: lack.Message, remedy: lossRemedy,
+				summary: "Node " + n.title() + " has lost most of its data", remedy: lossRemedy,
+				detail: fmt.Sprintf("Its load has fallen from %s to %s, so reads from it may miss rows.", words.Bytes(u.Load), words.Bytes(d.fact(n).Load)),
 			},
 		}
 	}
@@ -82,7 +97,7 @@ func (d *decider) nodeLossFinding(dc *v1alpha1.CassandraDatacenterStatus) *findi
 	return nil
 }
 
-// datacenterLossFinding returns the finding that keeps the change out of the current datacenter because dc has
+// datacenterLossFinding returns the finding that keeps the change from further nodes of the current datacenter because dc has
 // shrunk with it, or nil.
 func (d *decider) datacenterLossFinding(dc *v1alpha1.CassandraDatacenterStatus) *finding {
 	here, before := d.st.Datacenter, baselineOf(dc, dc.Name)
@@ -92,7 +107,7 @@ func (d *decider) datacenterLossFinding(dc *v1alpha1.CassandraDatacenterStatus) 
 	if !d.in.Ring.IsAccountedFor() {
 		return nil // The data of a node that was scaled away is still in the ring.
 	}
-	if d.hasUpdatedNode(here) || d.countNodes(dc.Name, d.hasChange) == 0 {
+	if d.countNodes(dc.Name, d.hasChange) == 0 {
 		return nil
 	}
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
+	"github.com/weir-dev/weir/rollout/gate"
 )
 
 // Memory is what Weir knows about a datacenter. The reconciler keeps a copy on a StatefulSet, so that renaming or
@@ -14,6 +15,9 @@ type Memory struct {
 	// Formats and MajorVersion are those of status.release. They decide whether a node can go back.
 	Formats      []string `json:"formats,omitempty"`
 	MajorVersion int32    `json:"majorVersion,omitempty"`
+	// Jobs are those of the datacenter's nodes. Finishing is that of status.release.
+	Jobs      []v1alpha1.NodeJobStatus `json:"jobs,omitempty"`
+	Finishing bool                     `json:"finishing,omitempty"`
 }
 
 // Memories returns the memory of each datacenter in a status.
@@ -21,6 +25,12 @@ func Memories(st *v1alpha1.CassandraRolloutStatus) []Memory {
 	all := make([]Memory, len(st.Datacenters))
 	for i := range st.Datacenters {
 		all[i] = Memory{Datacenter: st.Datacenters[i], FailedRollback: st.FailedRollback, Formats: st.Release.Formats, MajorVersion: st.Release.MajorVersion}
+		all[i].Finishing = st.Release.Finishing
+		for _, job := range st.Jobs {
+			if job.Pod.Datacenter == st.Datacenters[i].Name {
+				all[i].Jobs = append(all[i].Jobs, job)
+			}
+		}
 	}
 
 	return all
@@ -53,7 +63,22 @@ func (d *decider) adoptMemories() {
 		if st.Release.MajorVersion == 0 {
 			st.Release.Formats, st.Release.MajorVersion = m.Formats, m.MajorVersion
 		}
+		d.adoptJobs(m)
 	}
+}
+
+// adoptJobs takes over the Jobs of m. If they are the last ones of a release, that goes on.
+func (d *decider) adoptJobs(m *Memory) {
+	st := d.edit()
+	st.Jobs = slices.Concat(st.Jobs, m.Jobs)
+	if !m.Finishing || len(m.Jobs) == 0 || d.stage() != v1alpha1.StageIdle {
+		return
+	}
+
+	r := &st.Release
+	r.Number++
+	r.Stage, r.StartTime, r.Finishing = v1alpha1.StageProgressing, gate.Second(d.in.Now), true
+	d.enter(m.Datacenter.Name)
 }
 
 // isCurrent reports whether m describes the StatefulSets as they are. They may have been updated without Weir since.

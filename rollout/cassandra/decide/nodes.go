@@ -255,7 +255,7 @@ func (d *decider) observe() {
 		d.trackContainers(s)
 		k.From = cmp.Or(k.From, k.Revision, s.oldRevision())
 		if k.From != "" { // An added rack changes no template.
-			r.UpdateStarted, r.ExpeditedBy, r.Finishing = false, "", false
+			r.UpdateStarted, r.ExpeditedBy = false, ""
 		}
 		for j := range d.st.Ill {
 			if entry := &d.st.Ill[j]; entry.Datacenter == s.Datacenter && entry.TriedRevision == s.UpdateRevision {

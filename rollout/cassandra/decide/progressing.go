@@ -32,6 +32,7 @@ func (d *decider) planProgressing() {
 		d.rollBackReverted()
 		return
 	}
+	d.yieldToPush()
 	switch over := d.isOver(); {
 	case over && d.hasOnlyFailed():
 		d.refuse()
@@ -241,7 +242,7 @@ func (d *decider) runSteps() {
 			d.awaitPods()
 			return
 		}
-		if d.awaitAcceptance() {
+		if d.awaitLoads() || d.awaitAcceptance() {
 			return
 		}
 		isHeld := d.looksHarmful()

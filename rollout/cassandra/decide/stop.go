@@ -94,7 +94,9 @@ func (d *decider) rollBackAny(may func(*node) bool) bool {
 	if d.isGoingBack(n) { // A user has restored the stable template.
 		revision = d.statusOf(n.set).From
 	}
+	hadFailed := d.rollsBackRunning() && d.failsEveryStart(n)
 	d.restart(n, v1alpha1.RestartRollback, revision, *gate.Second(d.in.Now))
+	d.restartOf(n).WasUpdated = hadFailed
 	return true
 }
 
@@ -137,7 +139,11 @@ func (d *decider) awaitRollback(n *node, why *ring.Obstacle) {
 }
 
 func (d *decider) endRollback() {
-	d.addHistory(v1alpha1.ResultRolledBack, d.st.Release.Message)
+	result := v1alpha1.ResultRolledBack
+	if d.st.Release.Finishing { // Only its last Jobs were given up.
+		result = v1alpha1.ResultPromoted
+	}
+	d.addHistory(result, d.st.Release.Message)
 	d.edit().Release.Stage = v1alpha1.StageAborted
 }
 

@@ -78,3 +78,16 @@ func (r *Ring) HasShrunk(datacenter string, before int64, other string, otherBef
 
 	return float64(load) <= keptShare*expected
 }
+
+// HasLostData reports whether a node that is up has lost most of the load that it had before. If its peers have shrunk
+// too, a compaction explains that, unless the node is nearly empty.
+func (r *Ring) HasLostData(datacenter, pod string, before int64) bool {
+	const emptyShare = 0.02
+
+	f := r.Find(datacenter, pod)
+	if !f.IsUp() || f.Load == 0 || before-f.Load < minLoss {
+		return false
+	}
+
+	return float64(f.Load) < emptyShare*float64(before) || r.WhyLacksData(datacenter, pod, before) != nil
+}

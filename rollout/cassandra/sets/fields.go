@@ -83,6 +83,11 @@ func addFields(fields map[string]string, path string, value any) {
 		return
 	}
 
+	// Each region may pull the same image from its own registry.
+	if image, ok := value.(string); ok && strings.HasSuffix(path, ".image") {
+		value = image[strings.LastIndexByte(image, '/')+1:]
+	}
+
 	// A path can repeat, because names need not be unique and long paths are cut.
 	path = words.Clip(path, maxPath)
 	fields[path] = hashOf([]any{fields[path], value})

@@ -42,6 +42,15 @@ func TestChangedFields(t *testing.T) {
 		t.Errorf("a chart's label counts as %v", got)
 	}
 
+	from := func(registry string) []v1alpha1.ChangedField {
+		to := with()
+		to.Spec.Containers[0].Image = registry + "/cassandra:5.0.6"
+		return changedFields(with(), to)
+	}
+	if eu, us := from("eu.gcr.io/shop"), from("us.gcr.io/shop"); len(eu) != 1 || !slices.Equal(eu, us) {
+		t.Errorf("one image from two registries gives %v and %v", eu, us)
+	}
+
 	var many []string
 	for letter := 'A'; letter <= 'z'; letter++ {
 		many = append(many, string(letter)+"=1")

@@ -39,7 +39,7 @@ func (env *environment) checkFallback(s *reconciler, old, now *v1alpha1.Cassandr
 func (env *environment) noteFailedRollback(node int, now *v1alpha1.CassandraRolloutStatus) {
 	t, k := env.pods.Live()[node].template, env.known(env.places[node].set)
 	isWanted := now.Release.Cause == v1alpha1.CauseUserAbort || now.Release.PodFailures.Count >= 3
-	if isWanted && env.quality[t] == broken && !env.nodes[node].cordoned && isChanged(k) && templateNamed(k.From) == t {
+	if isWanted && env.quality[t] == broken && !env.nodes[node].cordoned && isChanged(k) && templateNamed(k.From) == t && env.starts(node, templateNamed(k.Revision)) {
 		env.ledger.brokenOld = t
 	}
 }

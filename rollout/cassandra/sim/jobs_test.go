@@ -85,17 +85,28 @@ func (env *environment) checkJobs(s *reconciler, old, now *v1alpha1.CassandraRol
 		return
 	}
 
-	isPromotion := hasEnded(old, now) && now.History[0].Result == v1alpha1.ResultPromoted
+	isPromotion := hasEnded(old, now) && now.History[0].Result == v1alpha1.ResultPromoted && stageOf(now) == v1alpha1.StageIdle &&
+		now.Release.Command.Action != v1alpha1.ActionAbort && now.Release.Command.Action != v1alpha1.ActionReject
 	for node, at := range env.places {
 		was, is := env.knownIn(old, at.set), env.known(at.set)
 		if updates && env.isRestarting(node) && isChanged(is) && !env.hasSucceeded(v1alpha1.BeforeRestart, node, is.Revision) {
 			env.Violate("K29", "%s restarts without its Job", env.podName(node))
 		}
 
-		isReleased := isChanged(was) && !was.HasFailed() && is != nil && was.Revision == is.Revision && at.ordinal < int32(s.readSets[at.set].replicas)
+		isReleased := was != nil && (isChanged(was) || old.Release.Finishing) && !was.HasFailed() && is != nil && was.Revision == is.Revision && at.ordinal < int32(s.readSets[at.set].replicas)
 		if isPromotion && isReleased && !env.hasSucceeded(v1alpha1.AfterRelease, node, was.Revision) {
 			env.Violate("K29", "the release is promoted without the last Job of %s", env.podName(node))
 		}
+	}
+}
+
+// awaitLastJobs runs until the first Job after a release has started, for at most an hour.
+func (env *environment) awaitLastJobs() {
+	for range 360 {
+		if len(env.jobs) > 0 && env.jobs[len(env.jobs)-1].Moment == v1alpha1.AfterRelease {
+			return
+		}
+		env.pass(10 * time.Second)
 	}
 }
 
@@ -109,6 +120,7 @@ func (env *environment) hasFailedJob() bool {
 func TestJobs(t *testing.T) {
 	const (
 		push  = "; settle; deploy B"
+		atEnd = push + "; until-last-jobs"
 		whole = "b2 a2 b1 a1 b0 a0 r2 r1 r0"
 	)
 	for name, tc := range map[string]struct{ commands, state, pods, jobs string }{
@@ -121,6 +133,9 @@ func TestJobs(t *testing.T) {
 		"Reverted":          {push + "; wait 2m30s; fail-job; settle; deploy A; settle", "Stable", "AAA", "b2 a2"},
 		"Fixed":             {push + "; wait 2m30s; fail-job; settle; deploy C; settle", "Stable", "CCC", "b2 a2 " + whole},
 		"RecoveryGoesFirst": {push + "; fail-job; settle; outgrow r1-0 B; settle; approve unhealthy; settle", "Held", "BAA", "b2"},
+		"AbortedAtEnd":      {atEnd + "; abort; settle", "Stable", "BBB", "b2 a2 b1 a1 b0 a0 r2"},
+		"NextPushAborted":   {atEnd + "; deploy C; wait 6m; abort; settle", "RolledBack", "BBB", "b2 a2 b1 a1 b0 a0 r2 b2 a2"},
+		"RenamedAtEnd":      {atEnd + "; rename; settle", "Stable", "BBB", whole},
 		"NewLeader":         {push + strings.Repeat("; wait 45s; stop", 30) + "; settle", "Stable", "BBB", whole},
 	} {
 		t.Run(name, func(t *testing.T) {
