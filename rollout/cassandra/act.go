@@ -108,8 +108,8 @@ func (r *Reconciler) perform(ctx context.Context, o *observation, effect decide.
 	return nil
 }
 
-// remember keeps what the status knows for a later CassandraRollout. It is best effort, because this one does not
-// depend on it, and each reconcile tries again.
+// remember updates the annotations that follow from the status. It is best effort, because no decision
+// depends on them, and each reconcile tries again.
 func (r *Reconciler) remember(ctx context.Context, o *observation) {
 	if o.owner.DeletionTimestamp != nil {
 		return

@@ -45,7 +45,7 @@ type Sets interface {
 	Apply(ctx context.Context, owner *v1alpha1.CassandraRollout, effect decide.Effect) error
 	// ReadJob returns the state of the Job that the status lists as running.
 	ReadJob(ctx context.Context, owner *v1alpha1.CassandraRollout) (*gate.Job, error)
-	// Remember copies the status of each datacenter to one of its StatefulSets.
+	// Remember copies to the StatefulSets what admission and a later CassandraRollout need of the status.
 	Remember(ctx context.Context, owner *v1alpha1.CassandraRollout, facts sets.Facts) error
 }
 

@@ -16,3 +16,8 @@
   resources: [cassandratasks]
   verbs: [list]
 {{- end -}}
+
+{{/* Why a ring may not grow now. The argument is the field. */}}
+{{- define "weir.scaleUpMessage" -}}
+{{ . }} may not grow now, since the added nodes would start with a template that has not passed the gates of this datacenter: wait until it has, or put the old template back first
+{{- end -}}

@@ -32,7 +32,7 @@ an upgrade does not grant permissions that a user has withheld. Values from an o
 
 {{/* The annotations in which Weir keeps state on a StatefulSet, as a CEL list. */}}
 {{- define "weir.celStatefulSetState" -}}
-['weir.dev/seq', 'weir.dev/owner-kind', 'weir.dev/rolled-back', 'weir.dev/pinned-revision']
+['weir.dev/seq', 'weir.dev/owner-kind', 'weir.dev/rolled-back', 'weir.dev/pinned-revision', 'weir.dev/max-replicas', 'weir.dev/datacenter-memory']
 {{- end -}}
 
 {{/* CEL: the patches that label a new StatefulSet for the owner in params, and hold it. */}}

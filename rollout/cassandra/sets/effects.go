@@ -134,6 +134,7 @@ func (c *cluster) free(ctx context.Context, owner *v1alpha1.CassandraRollout, ef
 	}
 	after := set.DeepCopy()
 	delete(after.Labels, v1alpha1.RolloutLabel)
+	delete(after.Annotations, maxReplicasAnnotation)
 	hasOld := slices.ContainsFunc(pods, func(p corev1.Pod) bool { return p.Labels[appsv1.StatefulSetRevisionLabel] != set.Status.UpdateRevision })
 	if !hasOld && statefulset.IsObserved(set) && statefulset.IsRolling(set) {
 		// While a user renames a CassandraRollout, both objects exist. Keep the hold for the new one.

@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -37,35 +39,51 @@ func (f *Facts) Memories(st *v1alpha1.CassandraRolloutStatus) []decide.Memory {
 	return all
 }
 
-// Remember writes the memories of owner's status that have changed to the StatefulSets in facts.
+// Remember updates the annotations that follow from owner's status on the StatefulSets in facts.
 func (c *Client) Remember(ctx context.Context, owner *v1alpha1.CassandraRollout, facts Facts) error {
-	var errs []error
+	memories := map[string]string{}
 	for _, m := range decide.Memories(&owner.Status) {
-		at := slices.IndexFunc(facts.StatefulSets, func(set StatefulSet) bool { return set.Datacenter == m.Datacenter.Name })
-		if at >= 0 && facts.StatefulSets[at].Labels[v1alpha1.RolloutLabel] == owner.Name {
-			errs = append(errs, c.remember(ctx, owner, facts.StatefulSets[at], &m))
+		text, err := json.Marshal(m)
+		if err != nil {
+			return fmt.Errorf("cannot encode the memory of datacenter %s: %w", m.Datacenter.Name, err)
+		}
+		memories[m.Datacenter.Name] = string(text)
+	}
+
+	var errs []error
+	for _, set := range facts.StatefulSets {
+		if set.Labels[v1alpha1.RolloutLabel] != owner.Name || owner.Status.StatefulSet(set.Datacenter, set.Name) == nil {
+			continue
+		}
+
+		after := set.DeepCopy()
+		setAnnotation(after, memoryAnnotation, memories[set.Datacenter])
+		setAnnotation(after, maxReplicasAnnotation, maxReplicas(&owner.Status, set))
+		delete(memories, set.Datacenter) // One copy is enough.
+
+		if !maps.Equal(set.Annotations, after.Annotations) {
+			errs = append(errs, c.annotate(ctx, owner, set, after))
 		}
 	}
 
 	return errors.Join(errs...)
 }
 
-func (c *Client) remember(ctx context.Context, owner *v1alpha1.CassandraRollout, set StatefulSet, m *decide.Memory) error {
-	text, err := json.Marshal(m)
-	if err != nil {
-		return fmt.Errorf("cannot encode the memory of datacenter %s: %w", set.Datacenter, err)
-	}
-	if set.Annotations[memoryAnnotation] == string(text) {
-		return nil
+// setAnnotation sets an annotation, or removes it if value is empty.
+func setAnnotation(set *appsv1.StatefulSet, key, value string) {
+	if value == "" {
+		delete(set.Annotations, key)
+		return
 	}
 
-	in, err := c.cluster(ctx, owner, owner.Spec.ClusterOf(set.Datacenter))
+	metav1.SetMetaDataAnnotation(&set.ObjectMeta, key, value)
+}
+
+func (c *Client) annotate(ctx context.Context, owner *v1alpha1.CassandraRollout, before StatefulSet, after *appsv1.StatefulSet) error {
+	in, err := c.cluster(ctx, owner, owner.Spec.ClusterOf(before.Datacenter))
 	if err != nil {
 		return err
 	}
 
-	after := set.DeepCopy()
-	metav1.SetMetaDataAnnotation(&after.ObjectMeta, memoryAnnotation, string(text))
-
-	return in.fence.Patch(ctx, in.writer(owner).Confirm, set.StatefulSet, after)
+	return in.fence.Patch(ctx, in.writer(owner).Confirm, before.StatefulSet, after)
 }

@@ -152,6 +152,18 @@ spec:
         && oldObject.?status.?currentRevision.orValue('') == oldObject.?status.?updateRevision.orValue('')
       reason: Forbidden # Not Invalid, which makes cass-operator re-create the StatefulSet.
       message: {{ include "weir.scaleToZeroMessage" . | quote }}
+    {{- if include "weir.cassandra" . }}
+    # A new template may be the fix. And cass-operator would start no node while it cannot scale, so
+    # weir-stop-datacenter refuses its spec.size instead.
+    - expression: >-
+        !oldObject.metadata.?annotations['weir.dev/max-replicas'].hasValue()
+        || object.spec.replicas <= oldObject.spec.replicas
+        || object.spec.replicas <= int(oldObject.metadata.annotations['weir.dev/max-replicas'])
+        || object.spec.template != oldObject.spec.template
+        || oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'CassandraDatacenter')
+      reason: Forbidden
+      message: {{ include "weir.scaleUpMessage" "spec.replicas" | quote }}
+    {{- end }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-scale-to-zero" "actions" (list "Deny")) }}
 ---
@@ -175,6 +187,15 @@ spec:
         || params.?status.?currentRevision.orValue('') == params.?status.?updateRevision.orValue('')
       reason: Forbidden
       message: {{ include "weir.scaleToZeroMessage" . | quote }}
+    {{- if include "weir.cassandra" . }}
+    - expression: >-
+        params.metadata.uid != oldObject.metadata.uid
+        || !params.metadata.?annotations['weir.dev/max-replicas'].hasValue()
+        || object.?spec.?replicas.orValue(0) <= oldObject.?spec.?replicas.orValue(0)
+        || object.spec.replicas <= int(params.metadata.annotations['weir.dev/max-replicas'])
+      reason: Forbidden
+      message: {{ include "weir.scaleUpMessage" "spec.replicas" | quote }}
+    {{- end }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-scale-statefulset" "actions" (list "Deny")) }}
   paramRef:
@@ -205,6 +226,12 @@ spec:
       messageExpression: >-
         'spec.stopped may not be true while Weir holds a template of StatefulSet ' + params.metadata.name
         + ': all its nodes would start with that template at once. Finish the release first, or abort it and revert the change.'
+    - expression: >-
+        object.spec.?size.orValue(0) <= oldObject.spec.?size.orValue(0)
+        || !params.metadata.?ownerReferences.orValue([]).exists(owner, owner.uid == oldObject.metadata.uid)
+        || !params.metadata.?annotations['weir.dev/max-replicas'].hasValue()
+      reason: Forbidden
+      message: {{ include "weir.scaleUpMessage" "spec.size" | quote }}
 ---
 {{ include "weir.binding" (dict "root" . "apiVersion" "admissionregistration.k8s.io/v1" "kind" "ValidatingAdmissionPolicyBinding" "name" "weir-stop-datacenter" "actions" (list "Deny")) }}
   paramRef:
