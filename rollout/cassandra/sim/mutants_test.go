@@ -236,9 +236,17 @@ func (env *environment) mutateDecision(in *decide.Input, d *decide.Decision) {
 		if d.Status != nil && d.Status.Release.Command.Action == v1alpha1.ActionAbort {
 			d.Status.Release.Command.Action = v1alpha1.ActionReject
 		}
-	case NoFallback, NoBaseline:
+	case NoBaseline:
 		if d.Status != nil {
-			d.Status.Datacenters[0].UpdatedNodes, d.Status.Datacenters[0].BaselineLoads = nil, nil
+			dc := &d.Status.Datacenters[0]
+			dc.UpdatedNodes, dc.BaselineLoads = slices.Clone(dc.UpdatedNodes), nil
+			for i := range dc.UpdatedNodes {
+				dc.UpdatedNodes[i].Load = 0
+			}
+		}
+	case NoFallback:
+		if d.Status != nil {
+			d.Status.Datacenters[0].UpdatedNodes = nil
 		}
 	case NoFailedRollback:
 		if d.Status != nil {
