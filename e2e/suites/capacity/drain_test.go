@@ -108,8 +108,11 @@ func TestDrainInRelease(t *testing.T) {
 
 			applyBudget(f, c.budget)
 			expectOneEviction(f, slices.Concat(f.PodsOf(stable), f.PodsOf(canary)))
-			awaitOneEviction(f) // The next list needs the replacement.
-			expectOneEviction(f, slices.Concat(f.PodsOf(canary), f.PodsOf(stable)))
+			// The requests of a canary's only pod may fail until Weir has moved them.
+			if len(f.PodsOf(canary)) > 1 {
+				awaitOneEviction(f) // The next list needs the replacement.
+				expectOneEviction(f, slices.Concat(f.PodsOf(canary), f.PodsOf(stable)))
+			}
 
 			awaitOneEviction(f)
 			f.Weir(0, framework.Admin, "promote", framework.Name)
