@@ -231,5 +231,5 @@ func desiredHealthy(spec *policyv1.PodDisruptionBudgetSpec, expected int32) int3
 // scaled resolves a number or a percentage, and rounds up.
 func scaled(value *intstr.IntOrString, total int32) int32 {
 	n, _ := intstr.GetScaledValueFromIntOrPercent(value, int(total), true) // The API server has validated it.
-	return int32(n)                                                        //nolint:gosec // It is an int32, or at most total.
+	return int32(n)
 }

@@ -182,7 +182,7 @@ func (r *Reconciler) replicas(ctx context.Context, rollout *v1alpha1.Rollout) (r
 
 	n, isKnown, _ := unstructured.NestedInt64(deployment.Object, "spec", "replicas")
 
-	return int32(n), isKnown, nil //nolint:gosec // The field is an int32.
+	return int32(n), isKnown, nil
 }
 
 // pods returns the pods that a selector matches, sorted by name.
