@@ -132,7 +132,7 @@ func (c *Client) cronJob(ctx context.Context, rollout *v1alpha1.Rollout, name st
 	if !c.RunsJobs {
 		return nil, jobsAreOff, nil
 	}
-	return cronjobs.Read(ctx, c.live, key(rollout, name))
+	return cronjobs.Read(ctx, c.live, key(rollout, name)) //nolint:wrapcheck // it names the CronJob
 }
 
 // startJob creates a gate's Job, if the CronJob allows gates to run it.

@@ -65,7 +65,7 @@ func nodetool(version string, args []string) error {
 // remoteNodetool runs nodetool for the node with an address. JMX listens on the loopback address that all pods share,
 // so each node publishes its own port.
 func remoteNodetool(address string, args []string) error {
-	port, err := os.ReadFile(jmxFile(os.Getenv("DATA"), address)) //nolint:gosec // The pod spec is trusted test input.
+	port, err := os.ReadFile(jmxFile(os.Getenv("DATA"), address))
 	if err != nil {
 		return fmt.Errorf("cannot find the JMX port of %s: %w", address, err)
 	}

@@ -82,7 +82,7 @@ func (c *cluster) readCronJob(ctx context.Context, owner *v1alpha1.CassandraRoll
 		return nil, cronjobs.AreOff, nil
 	}
 
-	return from, waitsFor, err
+	return from, waitsFor, err //nolint:wrapcheck // it names the CronJob
 }
 
 // inspectJobs returns a problem for each Job of the spec that could not start in a datacenter.
@@ -126,7 +126,12 @@ func (c *cluster) startJob(ctx context.Context, owner *v1alpha1.CassandraRollout
 		return fence.Unmet("pod %q is not ready for its Job", run.Pod.Name)
 	}
 
-	return client.IgnoreAlreadyExists(c.fence.Create(ctx, c.writer(owner).Confirm, newJob(from, owner, run, pod.Status.PodIP)))
+	err = c.fence.Create(ctx, c.writer(owner).Confirm, newJob(from, owner, run, pod.Status.PodIP))
+	if apierrors.IsAlreadyExists(err) {
+		return nil
+	}
+
+	return err
 }
 
 // newJob builds the Job for a node, like 'kubectl create job --from'.
