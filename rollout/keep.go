@@ -246,7 +246,7 @@ func (r *Reconciler) leaveKept(ctx context.Context, name types.NamespacedName) e
 		return nil
 	}
 
-	return err
+	return err //nolint:wrapcheck // It says what could not be done.
 }
 
 // IsKeptCopy reports whether a ConfigMap is a copy that Weir keeps with a version. Its creation is no news.

@@ -47,7 +47,7 @@ type keptSchedule struct {
 func playKept(t *testing.T, seed uint64) {
 	kind := []string{v1alpha1.KindDeployment, v1alpha1.KindStatefulSet}[seed%2]
 	s := &keptSchedule{
-		versioned: newVersioned(t, kind), rng: rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // A schedule must repeat.
+		versioned: newVersioned(t, kind), rng: rand.New(rand.NewPCG(seed, 0)),
 		name: []string{"web", "settings", hashedName}[seed%3], pushed: []string{"one"},
 	}
 	s.byDefault(s.name)

@@ -18,7 +18,7 @@ import (
 	"github.com/weir-dev/weir/rollout/workload/template"
 )
 
-// KeptForLabel, on a copy, is a hash of its workload's kind and name. Unlike the owner reference, it survives when the
+// KeptForLabel marks a copy with a hash of its workload's kind and name. Unlike the owner reference, it survives when the
 // workload is recreated.
 const KeptForLabel = "weir.dev/kept-for"
 
