@@ -8,17 +8,21 @@ import (
 // actions lists what the generator draws, the more common ones several times.
 var actions = []Action{
 	Push, Push, Push, Push, Push, Push, Push, Revert, Revert, Sync, Reinstall, Reinstall, Replace, Replace, Delete, Delete,
-	Scale, Autoscale, Rotate, Rotate, Restore, Approve, Approve, Abort, Abort, Abort,
+	Scale, Autoscale, Rotate, Rotate, Restore, Approve, Approve, Abort, Abort, Abort, Reapply, Drain, Drain,
 }
 
-// incidentEvery is the distance between the seeds that give an incident.
-const incidentEvery = 5
+// Of kindsOfScript consecutive seeds, one gives an incident, and one a disturbed release.
+const kindsOfScript = 5
 
-// Draw returns the script of a seed. It is an incident, or has two to five actions, most of them followed by a wait.
+// Draw returns the script of a seed. It is an incident or a disturbed release, or has two to five actions, most of them
+// followed by a wait.
 func Draw(seed uint64) Script {
 	d := dice{rand.New(rand.NewPCG(seed, 0))} //nolint:gosec // The same seed must give the same script.
-	if seed%incidentEvery == 0 {
+	switch seed % kindsOfScript {
+	case 0:
 		return d.incident()
+	case 1:
+		return d.disturbedRelease()
 	}
 
 	s := Script{Setup: d.setup()}
@@ -55,6 +59,7 @@ func (d dice) setup() Setup {
 	s.Hook = s.Versioned && d.oneIn(3)
 	s.Chain, s.Slow, s.Budget, s.Labeled, s.Checksum = d.oneIn(4), d.oneIn(2), d.oneIn(2), d.oneIn(2), d.oneIn(2)
 	s.Single, s.Queue = (!s.Replace || s.Traffic != NoTraffic) && d.oneIn(2), !s.Replace && d.oneIn(2)
+	s.Hashed, s.Spare = !s.Versioned && d.oneIn(3), !s.Budget && !d.oneIn(4)
 	if s.Calls = s.Chain && d.oneIn(3); s.Calls {
 		s.Delay, s.Slow = false, false // The API does not wait for the app's pods or its load balancer.
 	}
@@ -76,6 +81,25 @@ func (d dice) incident() Script {
 		Step{Action: pick(d, FailFast, FailSlow), N: pick(d, 20, 50, 100, 100)},
 		Step{Action: Wait, N: pick(d, 3, 20, 60, 90)},
 		Step{Action: pick(d, Revert, Undo, Rollback)})
+	return s
+}
+
+// disturbedRelease draws a push of new configuration, and what happens to the stable version until the release ends.
+func (d dice) disturbedRelease() Script {
+	s := Script{Setup: d.setup()}
+	s.Versioned, s.Hook, s.Chain, s.Calls, s.Single, s.Budget = false, false, false, false, false, false
+	s.Spare, s.Hashed = true, d.oneIn(2)
+	s.Checksum = !s.Hashed
+
+	s.Steps = []Step{{Action: Push, Parts: []Part{Image, ConfigMap}, Gap: pick(d, 0, 1, 2)}, {Action: Settle}}
+	if d.oneIn(2) {
+		s.Steps = append(s.Steps, d.step(s.Setup, Reapply))
+	}
+	if d.oneIn(2) {
+		s.Steps = append(s.Steps, Step{Action: Abort}, pick(d, Step{Action: Settle}, Step{Action: Wait, N: 1}))
+	}
+	s.Steps = append(s.Steps, pick(d, Step{Action: Drain}, Step{Action: Drain}, Step{Action: Scale, N: 4}))
+
 	return s
 }
 
@@ -102,6 +126,12 @@ func (d dice) step(setup Setup, action Action) Step {
 		return d.writes(s)
 	case Revert, Sync:
 		return d.writes(s)
+	case Reapply:
+		s.N = pick(d, 4, 6)
+	case Drain:
+		if !setup.Spare { // Both sides would lose all pods, or none.
+			s.Action = Sync
+		}
 	case Replace:
 		s.Parts, s.N = []Part{pick(d, partsOf[action]...)}, pick(d, 0, 0, 1, 3)
 	case Delete:

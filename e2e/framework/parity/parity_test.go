@@ -113,6 +113,9 @@ func TestWrites(t *testing.T) {
 		{"route; replace service 3", "-service/svc1 3 +service/svc1", true},
 		{"route; delete rollout", "-rollout/app1", false},
 		{"route; push image; undo; sync", "", true},
+		{"route hashed; push configmap", "+configmap/web-7h2k5m9b25 +deployment/app1 -configmap/web-7h2k5m9b24", true},
+		{"route hashed; push configmap lose=deployment", "+configmap/web-7h2k5m9b25 -configmap/web-7h2k5m9b24", false},
+		{"route; push image lose=deployment; reapply 3", "+deployment/app1 3 3", true},
 		{"route; rotate", "+secret/web", true},
 		{"route; reinstall 1 lose=secret,configmap,service,route", "-route/route1 -service/svc1 -deployment/app1 " +
 			"-configmap/web -secret/web -rollout/app1 1 +deployment/app1 +rollout/app1", false},

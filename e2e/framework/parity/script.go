@@ -34,6 +34,10 @@ type Setup struct {
 	Single, Slow, Budget bool
 	// Labeled changes the chart's label with each commit, and Checksum puts one of the ConfigMap into the template.
 	Labeled, Checksum bool
+	// Hashed puts a hash of the ConfigMap's content into its name, so that a sync prunes the old one. It excludes Versioned.
+	Hashed bool
+	// Spare adds a budget that spares all pods but one. It excludes Budget.
+	Spare bool
 	// Queue sets the Rollout's onNewVersion.
 	Queue bool
 	// Init replaces the Rollout and its approval by what 'kubectl weir init' prints. It needs ByRoute, and no option
@@ -60,6 +64,8 @@ const (
 	Push      Action = "push"      // Commit changes of the parts, and sync.
 	Revert    Action = "revert"    // Revert the last commit, and sync.
 	Sync      Action = "sync"      // Apply the manifests, and prune what is no longer among them.
+	Reapply   Action = "reapply"   // Sync N times, a few ticks apart, as a tool does that runs on a timer.
+	Drain     Action = "drain"     // Evict all pods, as fast as the budget allows. It needs Spare.
 	Reinstall Action = "reinstall" // Delete all objects, wait for N ticks, and sync.
 	Replace   Action = "replace"   // Delete one part, and create it again after N ticks.
 	Delete    Action = "delete"    // Delete one part. It stays in Git.
@@ -105,7 +111,7 @@ var (
 		Push:    {Image, ConfigMap, Chart, Deployment, Service, Route, API},
 		Replace: {Deployment, Service, Route},
 		Delete:  {Deployment, Service, Route, Rollout, ConfigMap},
-		Revert:  nil, Sync: nil, Reinstall: nil, Scale: nil, Autoscale: nil, Rotate: nil, Restore: nil,
+		Revert:  nil, Sync: nil, Reapply: nil, Drain: nil, Reinstall: nil, Scale: nil, Autoscale: nil, Rotate: nil, Restore: nil,
 		Approve: nil, Abort: nil, Promote: nil, FailFast: nil, FailSlow: nil, Undo: nil, Rollback: nil, Settle: nil, Wait: nil,
 	}
 )
@@ -131,7 +137,7 @@ func (s *Setup) options() []option {
 	return []option{
 		{"delay", &s.Delay}, {"replace", &s.Replace}, {"versioned", &s.Versioned}, {"hook", &s.Hook}, {"chain", &s.Chain}, {"calls", &s.Calls},
 		{"single", &s.Single}, {"slow", &s.Slow}, {"budget", &s.Budget}, {"labeled", &s.Labeled}, {"checksum", &s.Checksum}, {"queue", &s.Queue},
-		{"init", &s.Init},
+		{"hashed", &s.Hashed}, {"spare", &s.Spare}, {"init", &s.Init},
 	}
 }
 

@@ -24,6 +24,8 @@ type Write struct {
 	Delete bool
 	// Unchanged is true if the team has last applied the same manifest.
 	Unchanged bool
+	// IsRepeat is true if the tool applies the object whether or not it has changed.
+	IsRepeat bool
 	// After is the number of ticks to wait before the write.
 	After int
 }
@@ -63,6 +65,7 @@ func (t *Team) Desired(kind Part) Manifest {
 		m.Content = t.secret
 	case ConfigMap:
 		m.Content = t.head[ConfigMap]
+		m.Name = t.setup.ConfigMapName(m.Content)
 	case Service:
 		m.Name = service
 	case Deployment:
@@ -70,7 +73,7 @@ func (t *Team) Desired(kind Part) Manifest {
 		if t.setup.Labeled {
 			m.Chart = t.commits + 1
 		}
-		if t.setup.Checksum {
+		if t.setup.Checksum || t.setup.Hashed {
 			m.Content = t.head[ConfigMap]
 		}
 	case Route:
@@ -83,6 +86,16 @@ func (t *Team) Desired(kind Part) Manifest {
 		}
 	}
 	return m
+}
+
+// ConfigMapName returns the name of the ConfigMap with a content. A hash has the length and the letters of Kustomize's.
+func (s Setup) ConfigMapName(content int) string {
+	const letters = "2456789bcdfghkmt"
+	if !s.Hashed {
+		return "web"
+	}
+
+	return "web-7h2k5m9b" + string(letters[content/len(letters)%len(letters)]) + string(letters[content%len(letters)])
 }
 
 // Applied returns the manifests of a kind that have arrived and were not deleted, sorted by name.
@@ -124,7 +137,7 @@ func (t *Team) Whole() bool {
 			return false
 		}
 	}
-	return name[Rollout] == name[Deployment]
+	return name[Rollout] == name[Deployment] && name[ConfigMap] == t.setup.ConfigMapName(t.Applied(Deployment)[0].Content)
 }
 
 // Names reports whether an applied manifest has this name, or refers to it.
@@ -160,6 +173,8 @@ func (t *Team) Plan(s Step) (writes []Write) {
 		}
 	case Sync:
 		return t.sync(s, t.applied)
+	case Reapply:
+		return t.reapply(s)
 	case Reinstall:
 		install := t.sync(s, nil)
 		if len(install) > 0 {
@@ -177,6 +192,28 @@ func (t *Team) Plan(s Step) (writes []Write) {
 		return []Write{{Manifest: t.Desired(Secret)}}
 	default:
 	}
+	return writes
+}
+
+// reapply returns the writes of repeated syncs.
+func (t *Team) reapply(s Step) []Write {
+	const period = 3
+
+	writes := t.sync(s, t.applied)
+	for range s.N - 1 {
+		again := t.sync(Step{}, nil)
+		for i := range again {
+			again[i].Unchanged = true
+		}
+
+		again[0].After = period
+		writes = append(writes, again...)
+	}
+
+	for i := range writes {
+		writes[i].IsRepeat = true
+	}
+
 	return writes
 }
 

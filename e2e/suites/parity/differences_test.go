@@ -41,10 +41,14 @@ func canaryServiceStays(s parity.Setup, object string) bool {
 func deletionKeepsStable(p *play) bool { return p.rolloutDeleted }
 
 // leftAlone reports whether the team skips a write. Without MutatingAdmissionPolicy, its tool must not apply an
-// unchanged route or Service.
+// unchanged route or Service with each sync, because that briefly takes Weir's split or pin away.
 func leftAlone(w parity.Write) bool {
-	return framework.PausedMode() && w.Unchanged && (w.Kind == parity.Route || w.Kind == parity.Service)
+	return framework.PausedMode() && w.Unchanged && !w.IsRepeat && (w.Kind == parity.Route || w.Kind == parity.Service)
 }
+
+// cannotKeepConfig reports whether the stable version may lose its ConfigMap, provided that Weir says so. It then
+// cannot start pods, or starts them with other content. Keeping it needs MutatingAdmissionPolicy.
+func cannotKeepConfig() bool { return framework.PausedMode() }
 
 // restartIsLost reports whether pods may keep an old Secret, because the team has aborted its restart.
 func restartIsLost(p *play) bool { return p.restartAborted }

@@ -226,7 +226,7 @@ func (p *play) checkRolledBack(r *v1alpha1.Rollout) error {
 	if barred && slices.ContainsFunc(pods, func(q pod) bool { return p.released(q.version) == p.released(v) }) {
 		return fmt.Errorf("the aborted version is among the pods %s", describePods(pods))
 	}
-	if deletionKeepsStable(p) {
+	if deletionKeepsStable(p) || p.Hashed && p.isConfigLost() {
 		return nil
 	}
 	return errors.Join(p.compareObjects(), p.compareCounts(pods, p.plain.pods(p.ctx)))

@@ -119,6 +119,10 @@ func (p *play) allowCommitted() {
 // applied returns the version of a Deployment's manifest with the ConfigMap that was last applied.
 func (p *play) applied(deployment parity.Manifest) version {
 	v := version{image: deployment.Image}
+	if p.Hashed {
+		v.config = deployment.Content
+		return v
+	}
 	for _, m := range p.team.Applied(parity.ConfigMap) {
 		v.config = m.Content
 	}
@@ -148,6 +152,7 @@ func (p *play) beforeWrite(w parity.Write) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noteChecksum(w)
 	if w.Kind == parity.Deployment && !w.Delete {
 		v := p.released(p.applied(w.Manifest))
 		p.pushed[v] = true

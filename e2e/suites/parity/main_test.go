@@ -4,6 +4,7 @@
 //   - Weir's side has no outage that the other lacks (requests_test.go).
 //   - In the end both are the same, or Weir has told a person what it waits for (end_test.go).
 //   - No version passes the approval without it, and an aborted one stays out (gates_test.go).
+//   - A drain finishes (drain_test.go), and the stable version keeps its configuration (config_test.go).
 //   - In an incident, Weir's side recovers nearly as soon as the other (incident_test.go).
 //
 // differences_test.go has the exceptions. Package framework/parity has the scripts and their generator.

@@ -67,7 +67,7 @@ spec:
       - name: web
         image: weir.dev/shop:v{{.Image}}
         env:
-        - {name: CONTENT, valueFrom: {configMapKeyRef: {name: web, key: CONTENT}}}
+        - {name: CONTENT, valueFrom: {configMapKeyRef: {name: {{.ConfigMapName .Content}}, key: CONTENT}}}
         - {name: PASSWORD, valueFrom: {secretKeyRef: {name: web, key: PASSWORD}}}
         - {name: VERSION, value: "{{.Image}} $(CONTENT) $(PASSWORD)"}
         - {name: DRAIN, value: 3s}
@@ -85,7 +85,7 @@ spec:
 {{define "budget"}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-spec: {selector: {matchLabels: {app: web}}, minAvailable: 75%}
+spec: {selector: {matchLabels: {app: web}}, minAvailable: {{if .Spare}}1{{else}}75%{{end}}}
 {{end}}
 
 {{define "change"}}{{if .Chain}}metadata: {annotations: {weir.dev/change-ref: commit-{{.Change}}}}{{end}}{{end}}

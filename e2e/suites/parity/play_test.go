@@ -46,6 +46,8 @@ const (
 	rulePushed   rule = "version that nobody pushed"
 	ruleAlarm    rule = "false alarm"
 	ruleRecovery rule = "slow recovery"
+	ruleDrain    rule = "drain"
+	ruleConfig   rule = "unapproved config reaches stable"
 	ruleSetup    rule = "cannot play"
 )
 
@@ -80,6 +82,7 @@ type play struct {
 	ledger
 	traffic
 	incident
+	kept keptConfigs
 }
 
 // A result has a failure and a log, or a summary.
@@ -99,6 +102,7 @@ func run(ctx context.Context, script parity.Script) (r result) {
 		weir:  &side{namespace: fmt.Sprint("weir-", n), outagePrefix: outagePrefix(n), failures: parity.Failures{}},
 		plain: &side{namespace: fmt.Sprint("plain-", n), outagePrefix: outagePrefix(n), failures: parity.Failures{}},
 	}
+	p.kept.intact = map[stableVersion]bool{}
 	if p.Single {
 		p.replicas = 1
 	}
@@ -229,6 +233,8 @@ func (p *play) do(step parity.Step) {
 		}
 	case parity.Rotate:
 		p.restart()
+	case parity.Drain:
+		p.drain()
 	case parity.Restore:
 		p.restore()
 	case parity.Approve:
@@ -291,7 +297,7 @@ func (p *play) write(w parity.Write) {
 
 // writtenWith returns the kinds of the objects that come and go with a part.
 func (p *play) writtenWith(part parity.Part, s *side) (kinds []parity.Part) {
-	if part == parity.Secret && p.Budget {
+	if part == parity.Secret && (p.Budget || p.Spare) {
 		kinds = append(kinds, "budget")
 	}
 	if part == parity.API && p.Calls {
@@ -353,6 +359,7 @@ func (p *play) watch() {
 			p.logf("    %s", state)
 		}
 		p.checkAborted(pods)
+		p.checkConfig(pods)
 		p.checkOutage()
 		p.checkRecovery()
 		p.checkAlarm(pods)

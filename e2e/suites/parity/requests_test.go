@@ -119,7 +119,7 @@ func (p *play) summary() string {
 // approves a release only if it brings nothing new but the restart.
 func (p *play) revoke() {
 	secret := p.team.Desired(parity.Secret).Content
-	if secret == 1 || restartIsLost(p) {
+	if secret == 1 || restartIsLost(p) || p.Hashed && p.isConfigLost() {
 		return
 	}
 	err := p.retry(patience, func() error {

@@ -32,5 +32,9 @@ var kept = map[string]string{
 	"BothGoBack":              "route chain calls; push image; approve; settle; revert",
 	"RevertOfFastErrors":      "route init single; push image; promote; settle; fail-fast 100; wait 60; undo",
 	"RevertInGit":             "route init labeled; push image; promote; settle; fail-slow 50; wait 20; revert",
+	"DrainInRelease":          "route slow spare; push image; settle; drain",
+	"PrunedConfigMap":         "route hashed spare; push image,configmap; settle; abort; settle; drain",
+	"EditWithChecksum":        "route checksum spare; push image,configmap; settle; abort; settle; drain",
+	"RepeatedApplies":         "route; push image; settle; reapply 6",
 	"RenamedInPromotion":      "route delay replace; push image; approve; wait 1; push image,service order=deployment,route gap=3",
 }
