@@ -147,10 +147,16 @@ func (env *environment) hasValue(t template, field v1alpha1.ChangedField) bool {
 	return fmt.Sprint(severalFields[t][slices.Index(fieldPaths[:], field.Path)]) == field.Value
 }
 
-// sharesReplacedValue reports whether the change of k has a value of a template that a user has replaced.
+// sharesReplacedValue reports whether the change of k has a value of a template that a user has replaced, or
+// sets the same field. Weir cannot tell another value from the same change with a value for each datacenter.
 func (env *environment) sharesReplacedValue(k *v1alpha1.StatefulSetStatus) bool {
 	for t, isReplaced := range env.ledger.replaced {
-		isShared := func(field v1alpha1.ChangedField) bool { return env.cfg.Fields && env.hasValue(template(t), field) }
+		isShared := func(field v1alpha1.ChangedField) bool {
+			if !env.cfg.Fields {
+				return false
+			}
+			return env.hasValue(template(t), field) || severalFields[t][slices.Index(fieldPaths[:], field.Path)] != 0
+		}
 		if isReplaced && (env.version(template(t)) == env.version(templateNamed(k.Revision)) || slices.ContainsFunc(k.ChangedFields, isShared)) {
 			return true
 		}
