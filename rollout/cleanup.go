@@ -151,8 +151,14 @@ func (r *Reconciler) leftovers(ctx context.Context, name types.NamespacedName) (
 // stopManaging removes Weir's labels and annotations from a Deployment. If Weir held a template without starting a
 // release, it resumes the Deployment, because nothing else would. It keeps a user's pause, and the pause on a
 // version that was rolled back or was being released. During a handover, it replaces the handover lock with a
-// pause: nothing would remove the lock later, and the lock may be all that holds the template.
+// pause: nothing would remove the lock later, and the lock may be all that holds the template. If another
+// Rollout refers to the Deployment, that one gets the label and the pause.
 func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedName, labeled *unstructured.Unstructured, released bool) error {
+	next, err := nextRollout(ctx, r.Live, labeled.GetNamespace(), v1alpha1.WorkloadReference{Kind: v1alpha1.KindDeployment, Name: labeled.GetName()})
+	if err != nil {
+		return err
+	}
+
 	labeled = labeled.DeepCopy()
 	annotations := labeled.GetAnnotations()
 	if annotations == nil {
@@ -166,16 +172,21 @@ func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedN
 	labels := free.GetLabels()
 	delete(labels, v1alpha1.RolloutLabel)
 	delete(labels, v1alpha1.ReadyWhenLabel)
+	if next != "" {
+		labels[v1alpha1.RolloutLabel] = next
+	}
 	free.SetLabels(labels)
 	locked := annotations[v1alpha1.HandoverAnnotation] != ""
 	// Older versions of the policy did not set this annotation. A template that they held may have been
 	// rolled back, so it stays paused.
 	held := annotations[v1alpha1.PausedByAnnotation] == v1alpha1.PausedByWeir
-	for _, of := range []string{v1alpha1.ChangedByAnnotation, v1alpha1.ResumeRefusedAnnotation, v1alpha1.HandoverAnnotation} {
-		delete(annotations, of)
+	delete(annotations, v1alpha1.ResumeRefusedAnnotation)
+	delete(annotations, v1alpha1.HandoverAnnotation)
+	if next == "" {
+		delete(annotations, v1alpha1.ChangedByAnnotation)
 	}
 	paused, _, err := unstructured.NestedBool(labeled.Object, "spec", "paused")
-	stays := locked || paused && (!held || released)
+	stays := locked || paused && (!held || released || next != "")
 	if err == nil && stays != paused {
 		err = unstructured.SetNestedField(free.Object, stays, "spec", "paused")
 	}
@@ -196,7 +207,7 @@ func (r *Reconciler) stopManaging(ctx context.Context, rollout types.NamespacedN
 	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("cannot take the label off Deployment %q: %w", labeled.GetName(), err)
 	}
-	if stays {
+	if stays && next == "" {
 		r.Events.Eventf(free, nil, string(decide.EventWarning), "NotReleased", "LetGo",
 			"Rollout %s is gone, and this Deployment stays paused: 'kubectl rollout resume deployment/%s -n %s' rolls out its template", rollout.Name, free.GetName(), free.GetNamespace())
 	}
@@ -225,8 +236,13 @@ func (r *Reconciler) claimedStatefulSets(ctx context.Context, rollout types.Name
 // stopManagingStatefulSet is stopManaging for a StatefulSet. It keeps the partition for a version that was
 // rolled back or was being released.
 func (r *Reconciler) stopManagingStatefulSet(ctx context.Context, rollout types.NamespacedName, set *appsv1.StatefulSet) error {
+	next, err := nextRollout(ctx, r.Live, set.Namespace, v1alpha1.WorkloadReference{Kind: v1alpha1.KindStatefulSet, Name: set.Name})
+	if err != nil {
+		return err
+	}
+
 	free, status, stays := set.DeepCopy(), &set.Status, false
-	if partition := statefulset.Partition(set); partition > 0 && statefulset.IsRolling(set) {
+	if partition := statefulset.Partition(set); next == "" && partition > 0 && statefulset.IsRolling(set) {
 		if !statefulset.IsObserved(set) {
 			return fence.Unmet("the controller has not seen the newest StatefulSet %q", set.Name)
 		}
@@ -235,7 +251,7 @@ func (r *Reconciler) stopManagingStatefulSet(ctx context.Context, rollout types.
 			statefulset.SetPartition(free, 0)
 		}
 	}
-	statefulset.Unclaim(free)
+	statefulset.PassOn(free, next)
 	r.leaveConfig(ctx, free)
 	writer := fence.Client{Live: r.Live, Writer: r.Writer}
 	if err := writer.Patch(ctx, fence.NoOwner, set, free); client.IgnoreNotFound(err) != nil {

@@ -98,6 +98,7 @@ func (r *Reconciler) observe(ctx context.Context, rollout *v1alpha1.Rollout, liv
 	o.checkDefaultCapacity()
 	o.observeSpec()
 	o.addReadError(r.observeOthers(ctx, o))
+	o.addReadError(r.observeSuccessor(ctx, o))
 	err = r.observeAnalysis(ctx, o)
 	o.addReadError(err)
 	o.hasAnalysis = err == nil

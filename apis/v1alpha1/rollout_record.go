@@ -122,6 +122,14 @@ type Record struct {
 	// stable pods, and selects the default steps that add a pod.
 	// +optional
 	Replicas int32 `json:"replicas,omitempty"`
+	// updateReplicas is the lowest size that a StatefulSet has had since a step last updated its pods. A scale-up has
+	// added the pods beyond it.
+	// +optional
+	UpdateReplicas *int32 `json:"updateReplicas,omitempty"`
+	// withheld is the revision that was waiting at a gate when the Rollout was deleted.
+	// +optional
+	// +kubebuilder:validation:MaxLength=253
+	Withheld string `json:"withheld,omitempty"`
 	// rollingUpdate is true once a release with capacity Replace may have begun its rolling update.
 	// +optional
 	RollingUpdate bool `json:"rollingUpdate,omitempty"`

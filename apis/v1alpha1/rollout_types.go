@@ -214,9 +214,10 @@ type RolloutSpec struct {
 	Paused bool `json:"paused,omitempty"`
 
 	// deletionPolicy controls what happens if the Rollout is deleted while the workload's
-	// template is not the stable one. KeepStable restores the stable template if the new version
-	// was rolled back or has already run in a pod; a version that was never tried gets an
-	// ordinary rolling update. KeepPaused keeps the stable version running and leaves the
+	// template is not the stable one, and no other Rollout takes the workload over. KeepStable
+	// keeps a version paused that waits for a person or for its turn. Otherwise it restores the
+	// stable template if the new version was rolled back or has already run in a pod, and a
+	// version that was never tried gets an ordinary rolling update. KeepPaused always leaves the
 	// workload paused with the new template. Release starts an ordinary rolling update. A
 	// workload that someone else paused stays paused. Defaults to KeepStable.
 	// +optional

@@ -2862,6 +2862,11 @@ func (in *Record) DeepCopyInto(out *Record) {
 		*out = (*in).DeepCopy()
 	}
 	in.Rewrites.DeepCopyInto(&out.Rewrites)
+	if in.UpdateReplicas != nil {
+		in, out := &in.UpdateReplicas, &out.UpdateReplicas
+		*out = new(int32)
+		**out = **in
+	}
 	if in.Propagation != nil {
 		in, out := &in.Propagation, &out.Propagation
 		*out = new(Propagation)

@@ -124,6 +124,7 @@ func (d *decider) run() {
 	d.addReadProblem()
 	d.checkCanaryConfig()
 	d.recordClass()
+	d.recordWithheld()
 	d.followPredecessor()
 	if d.stage.UnderWay() {
 		d.guard()

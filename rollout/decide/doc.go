@@ -29,7 +29,7 @@
 // increase exposure, and waits for live reads, pods, the data plane and the gates (see package gate).
 //
 //	guard.go        reasons to roll back
-//	idle.go         stage Idle: starting a release, deleting a Rollout
+//	idle.go         stage Idle: starting a release, with deletion.go
 //	progressing.go  stages Progressing and Promoting, with steps.go and exposure.go
 //	edits.go        where a release continues after an edit, with passed.go
 //	adopting.go     stage Adopting

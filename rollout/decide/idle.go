@@ -36,8 +36,8 @@ func (d *decider) planIdle() {
 			d.begin()
 		}
 	}
-	waits := d.isWaiting() && d.held && d.hasOtherTemplate()
-	if waits && d.mayHold() && d.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionKeepPaused {
+	waits := (d.isWaiting() || d.waitsFor(WaitScaledToZero)) && d.held && d.hasOtherTemplate()
+	if waits && d.mayHold() {
 		d.ensureFinalizer() // A workload whose Rollout is gone would be resumed.
 	}
 }
@@ -164,74 +164,4 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	d.event(EventNormal, "ReleaseStarted", "StartRelease", note)
 	d.inheritApprovals(&before)
 	d.recordExpedite(expedite)
-}
-
-// leave cleans up for a deleted Rollout and stops managing the workload.
-func (d *decider) leave() {
-	if !d.ensureLive() || !d.finalizer {
-		return
-	}
-	if d.unmanaged && d.in.Target.Label != v1alpha1.RolloutOff { // The splits and pins are now another Rollout's.
-		if !d.strategy.discard(discardAllCanaries) || !d.ensure(goal{unused: d.canaries(), why: whyOver}) {
-			return
-		}
-	} else if !d.ensureClear() {
-		return
-	}
-	t := &d.in.Target
-	if t.UID != "" && !d.unmanaged && !d.applyDeletionPolicy() {
-		return
-	}
-	if last := d.lastServer(); last != nil {
-		remedy := d.stableRemedy()
-		if d.held && d.stable == nil { // A paused Deployment creates no ReplicaSet.
-			remedy = "run " + d.resumeCommand()
-		}
-		d.awaitAs(d.stableWait(last.Hash, remedy))
-		return
-	}
-	if t.UID != "" && t.Label == d.in.Rollout.Name {
-		d.do(Effect{Kind: EffectUnlabel, Revision: t.Revision, Why: "the Rollout is being deleted"})
-		if d.held && t.Revision != d.st.Stable.Revision && !d.in.Memory.isFailing(Effect{Kind: EffectUnlabel}) {
-			d.edit()
-			d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf("Rollout %s is deleted, and the newest template stays paused: %s rolls it out",
-				d.in.Rollout.Name, d.resumeCommand()))
-		}
-	}
-	d.do(Effect{Kind: EffectRemoveFinalizer, Why: "nothing of Weir's is left"})
-	d.await(WaitDeletion, "the Rollout to be gone")
-}
-
-// resumeCommand returns the command that ends the hold of a workload without a Rollout.
-func (o *observation) resumeCommand() string {
-	name := o.in.Rollout.Spec.WorkloadRef.Name
-	if o.stateful {
-		return "setting spec.updateStrategy.rollingUpdate.partition of statefulset/" + name + " to 0"
-	}
-	return words.Kubectl("rollout resume deployment/"+name, o.in.Rollout.Namespace)
-}
-
-// applyDeletionPolicy applies the deletion policy, and reports whether that is done.
-func (d *decider) applyDeletionPolicy() bool {
-	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.in.Rollout.Spec.DeletionPolicy
-	switch {
-	case !d.isHeldByWeir() || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
-		d.keepsServing && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold && policy != v1alpha1.DeletionRelease:
-		return true
-	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:
-		if t.Revision != stable && !d.awaitConfig() {
-			return false
-		}
-		// Roll out a template that was never tried, because nothing else would release it.
-		d.strategy.resume(t.Revision, anyReplicas, "the Rollout is being deleted")
-	default:
-		d.strategy.resume(stable, anyReplicas, "a template that was not promoted is not left behind")
-		if slices.ContainsFunc(d.effects, d.in.Memory.isFailing) {
-			break // The first attempt has sent the event.
-		}
-		d.edit()
-		d.workloadEvent(EventWarning, "Reverted", "LetGo", fmt.Sprintf("Rollout %s was deleted before it promoted %s, so the template was reverted to %s (spec.deletionPolicy)",
-			d.in.Rollout.Name, d.name(t.Revision), d.name(stable)))
-	}
-	return d.await(WaitDeletion, "the workload to be restored")
 }

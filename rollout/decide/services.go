@@ -237,7 +237,7 @@ func (d *draft) rememberPorts() {
 // remaining returns the revision that an unpinned Service must fit: the workload's template, or stable
 // if a deleted Rollout leaves the workload there.
 func (o *observation) remaining() string {
-	t, stable, policy := &o.in.Target, o.st.Stable.Revision, o.in.Rollout.Spec.DeletionPolicy
+	t, stable, policy := &o.in.Target, o.st.Stable.Revision, o.deletionPolicy()
 	if !o.deleting || !o.held || !o.runsOnly(stable) {
 		return t.Revision
 	}

@@ -12,7 +12,7 @@ func (ss *statefulSet) discard(scope discardScope) bool {
 	switch {
 	case scope != discardAllCanaries || !ss.ownsWorkload():
 		return true
-	case ss.deleting && ss.in.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease:
+	case ss.deleting && ss.deletionPolicy() == v1alpha1.DeletionRelease:
 		return true // The pods would only be updated again.
 	}
 	return ss.ensureClosed() && ss.ensurePodsFenced() && (ss.keepsServing || ss.restorePods())

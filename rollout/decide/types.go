@@ -22,6 +22,8 @@ type Input struct {
 	Rollout *v1alpha1.Rollout
 	// Provider is the provider in the spec. A running release uses the provider in its status.
 	Provider v1alpha1.TrafficProvider
+	// Successor names another Rollout of the workload. It is set only if this one is being deleted.
+	Successor string
 	// DefaultReadyWhen applies if the spec has no readyWhen.
 	DefaultReadyWhen v1alpha1.ReadyWhen
 	Target           Target
@@ -255,8 +257,8 @@ type EffectKind string
 const (
 	// EffectLabel sets weir.dev/rollout on the workload, and sets or removes weir.dev/ready-when.
 	EffectLabel EffectKind = "Label"
-	// EffectUnlabel removes both labels. Requires: the template is still Revision, and Weir does not
-	// hold the workload unless the deletion policy asks for that.
+	// EffectUnlabel removes both labels, or gives the workload to the Rollout Name. Requires: the template is
+	// still Revision, and Weir does not hold the workload unless KeepsHold is set.
 	EffectUnlabel EffectKind = "Unlabel"
 	// EffectAddFinalizer adds the Rollout's finalizer. Requires: the Rollout is not being deleted.
 	EffectAddFinalizer EffectKind = "AddFinalizer"
@@ -401,6 +403,8 @@ type Effect struct {
 	Extras string
 	// ReadyWhenPromoted is for EffectLabel.
 	ReadyWhenPromoted bool
+	// KeepsHold is for EffectUnlabel.
+	KeepsHold bool
 	// Raise is true if the effect increases the canary's exposure or size, or hands it over. The
 	// reconciler makes additional checks before such an effect; see the package documentation.
 	Raise bool

@@ -56,6 +56,7 @@
 //	O4   S  when Weir has only time to wait for, and the workload is gone, replaced or at zero replicas, no pin keeps
 //	        the user's Service from ready pods, and no route gives weight to a canary that is gone
 //	O5   S  a deleted Rollout whose workload is gone waits for no time, and warns if the workload is back
+//	O6   W  renaming a Rollout rolls out no version, and deleting it none that was waiting
 //	B1   W  behind a load balancer that follows within the propagation delay, no write makes requests fail,
 //	        unless others have just removed pods or objects; docs/traffic/load-balancers.md has the limits
 //	B2   W  no soak time begins before that load balancer sends the canary requests

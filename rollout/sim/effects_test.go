@@ -324,6 +324,7 @@ func (env *environment) performRollout(p *process, e *decide.Effect) {
 		p.Wrote()
 		p.rv, p.recordedAt = env.rollout.Head(), env.Now
 	}
+	env.finishRename()
 }
 
 func (env *environment) performTarget(e *decide.Effect, on *basis) {
@@ -339,7 +340,8 @@ func (env *environment) performTarget(e *decide.Effect, on *basis) {
 			}
 		}
 	case decide.EffectUnlabel:
-		t.labelled = false
+		t.labelled = e.Name != ""
+		env.removal.isLeftWaiting = env.status().Record.Withheld != ""
 		if !t.paused {
 			t.mark = unmarked
 		}

@@ -80,6 +80,7 @@ func (env *environment) checkUnmanaged(before, t *target) {
 // checkUnpause checks H14 and H24.
 func (env *environment) checkUnpause(p *process) {
 	t, ro := env.target.live(), env.rollout.live()
+	env.checkGateKept(p)
 	if env.isPausedByUser(t) {
 		env.violate("H24", "the workload is resumed, and it was not Weir that had paused it")
 	}

@@ -39,7 +39,7 @@ func (env *environment) fits(p *process, e *decide.Effect, on *basis) bool {
 		return env.fitsReplace(p, e, on)
 	case decide.EffectUnlabel:
 		t := &on.target
-		return on.revision() == e.Revision && (!t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused)
+		return on.revision() == e.Revision && (!t.paused || t.mark != byWeir || e.KeepsHold)
 	case decide.EffectLabel:
 		return true
 	case decide.EffectUnpin:

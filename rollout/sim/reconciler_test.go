@@ -289,6 +289,9 @@ func (p *process) observe(fresh bool) decide.Input {
 		Rollout: &ro.Rollout, Provider: env.provider(),
 		Approvals: *env.approvals.at(p.View[kindApprovals]),
 	}
+	if fresh && ro.DeletionTimestamp != nil && env.removal.isRenamed {
+		in.Successor = "shop"
+	}
 	if env.cfg.Lag > 0 && env.cfg.Delay == "" && (fresh || env.routed()) {
 		in.LoadBalancer = "a cloud"
 	}

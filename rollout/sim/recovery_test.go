@@ -330,6 +330,7 @@ func (env *environment) checkGone() {
 	}
 	switch l := &env.ledger; {
 	case !t.paused || t.mark != byWeir || env.cfg.DeletionPolicy == v1alpha1.DeletionKeepPaused || env.isPausedByUser(t):
+	case env.removal.isLeftWaiting: // It waits for the next Rollout.
 	case l.forced && env.exempt(pausedAfterForce):
 	case l.keptPaused && env.exempt(pausedByLateWrite): // A leftover canary looks like a release in progress.
 	default:

@@ -1,15 +1,17 @@
 package sim
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"time"
 
+	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/rollout/decide"
 	"github.com/weir-dev/weir/rollout/internal/simtest"
 )
 
-// This file simulates users who delete, rename, uninstall and install the workload, and checks O4 and O5.
+// This file simulates users who delete, rename, uninstall and install the workload, and checks O4 to O6.
 
 // removal is what those users have done.
 type removal struct {
@@ -19,6 +21,14 @@ type removal struct {
 	hasSuccessor bool
 	// isReinstalled is true if the Deployment was created while its Rollout was being deleted, and nobody was warned yet.
 	isReinstalled bool
+	// isRenamed is true if another Rollout of the workload waits for the deleted one to go.
+	isRenamed bool
+	// withheld is the template that users saw waiting when they deleted the Rollout, and changesAtDeletion
+	// the number of pushes until then.
+	withheld          template
+	changesAtDeletion int
+	// isLeftWaiting is true if the last Rollout has left a version held that was waiting.
+	isLeftWaiting bool
 }
 
 // removalConfig returns the configuration of a random schedule with such users.
@@ -202,5 +212,47 @@ func (env *environment) checkRestWithoutWorkload() {
 		env.violate("L4", "the finalizer outlasts the workload")
 	default:
 		env.checkTold()
+	}
+}
+
+// noteDeletion remembers what a deletion of the Rollout must not release. In every third schedule, it is part of a rename.
+func (env *environment) noteDeletion() {
+	ro, t := env.rollout.live(), env.target.live()
+	st := &ro.Status
+	env.removal.isRenamed = env.Seed%3 == 2 && t.uid != 0
+	env.removal.withheld = 0
+
+	waiting := cmp.Or(st.Next.Revision, st.Release.QueuedRevision)
+	if waiting == "" && st.Wait.Reason == v1alpha1.WaitApproval {
+		waiting = st.Canary.Revision
+	}
+	if len(ro.Finalizers) > 0 && ro.Spec.DeletionPolicy != v1alpha1.DeletionRelease && hashNamed(waiting).template == t.template {
+		env.removal.withheld, env.removal.changesAtDeletion = t.template, t.changes
+	}
+}
+
+// finishRename lets the new Rollout take the place of the old one, once that is gone. The model gives both one name.
+func (env *environment) finishRename() {
+	if env.removal.isRenamed && !env.rollout.live().exists {
+		env.removal.isRenamed = false
+		env.recreateRollout()
+	}
+}
+
+// checkGateKept checks O6 when a deleted Rollout resumes the workload with a version that is not stable.
+func (env *environment) checkGateKept(p *process) {
+	t, st := env.target.live(), &p.rollout.Status
+	if p.rollout.DeletionTimestamp == nil || st.Stable.Revision == "" || t.template == hashNamed(st.Stable.Revision).template {
+		return
+	}
+	if stageOf(st) == v1alpha1.StageAdopting {
+		return // It has passed its gates.
+	}
+
+	if env.removal.isRenamed && st.Record.StandIn == "" {
+		env.violate("O6", "renaming the Rollout rolls template %s out", t.template)
+	}
+	if t.template == env.removal.withheld && t.changes == env.removal.changesAtDeletion {
+		env.violate("O6", "deleting the Rollout rolls template %s out, which was waiting", t.template)
 	}
 }

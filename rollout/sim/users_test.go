@@ -146,6 +146,8 @@ func (env *environment) deleteRollout() {
 	if !ro.exists || ro.DeletionTimestamp != nil {
 		return
 	}
+	env.noteDeletion()
+	defer env.finishRename()
 	n := env.rollout.next()
 	env.touched = true
 	env.log("user: deletes the Rollout")
@@ -165,6 +167,7 @@ func (env *environment) deleteByForce() {
 	env.ledger.forced = true
 	env.touched = true
 	env.log("user: takes the finalizer off")
+	env.finishRename()
 }
 
 // recreateRollout creates a Rollout with the same name and a new UID.

@@ -101,11 +101,11 @@ func (c *Client) unlabelStatefulSet(ctx context.Context, basis Basis, effect dec
 	if revision != effect.Revision {
 		return unmet("the template of StatefulSet %q is revision %q, not %q", set.Name, revision, effect.Revision)
 	}
-	if revision == basis.Rollout.Status.Stable.Revision && statefulset.Partition(set) > 0 {
+	if revision == basis.Rollout.Status.Stable.Revision && statefulset.Partition(set) > 0 && effect.Name == "" {
 		return unmet("StatefulSet %q is held again, and nobody would lower its partition", set.Name)
 	}
 	after := set.DeepCopy()
-	statefulset.Unclaim(after)
+	statefulset.PassOn(after, effect.Name)
 	if basis.BeforeUnlabel != nil {
 		basis.BeforeUnlabel(ctx, after)
 	}

@@ -68,15 +68,18 @@ func (c *Client) unlabel(ctx context.Context, basis Basis, effect decide.Effect)
 	if err := s.templateIs(effect.Revision); err != nil {
 		return err
 	}
-	by, keeps := target.Annotations[v1alpha1.PausedByAnnotation], basis.Rollout.Spec.DeletionPolicy == v1alpha1.DeletionKeepPaused
-	if target.Spec.Paused && by == v1alpha1.PausedByWeir && !keeps {
+	if by := target.Annotations[v1alpha1.PausedByAnnotation]; target.Spec.Paused && by == v1alpha1.PausedByWeir && !effect.KeepsHold {
 		return unmet("Deployment %q was left to Weir since, and nobody would resume it", target.Name)
 	}
 	before := target.DeepCopy()
 	delete(target.Labels, v1alpha1.RolloutLabel)
 	delete(target.Labels, v1alpha1.ReadyWhenLabel)
-	delete(target.Annotations, v1alpha1.ChangedByAnnotation)
 	delete(target.Annotations, v1alpha1.ResumeRefusedAnnotation)
+	if effect.Name == "" {
+		delete(target.Annotations, v1alpha1.ChangedByAnnotation)
+	} else {
+		target.Labels[v1alpha1.RolloutLabel] = effect.Name
+	}
 	if !target.Spec.Paused {
 		delete(target.Annotations, v1alpha1.PausedByAnnotation)
 	}

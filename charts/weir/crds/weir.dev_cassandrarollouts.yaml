@@ -2691,10 +2691,20 @@ spec:
                     description: unmet is true if the rolled-back version may not
                       serve as the fallback.
                     type: boolean
+                  updateReplicas:
+                    description: |-
+                      updateReplicas is the lowest size that a StatefulSet has had since a step last updated its pods. A scale-up has added the pods beyond it.
+                    format: int32
+                    type: integer
                   versionHash:
                     description: |-
                       versionHash is like core, but also ignores informational labels and annotations, such as helm.sh/chart. It is unset if the template has none.
                     maxLength: 63
+                    type: string
+                  withheld:
+                    description: withheld is the revision that was waiting at a gate
+                      when the Rollout was deleted.
+                    maxLength: 253
                     type: string
                 type: object
               release:

@@ -226,7 +226,7 @@ spec:
                 type: object
               deletionPolicy:
                 description: |-
-                  deletionPolicy controls what happens if the Rollout is deleted while the workload's template is not the stable one. KeepStable restores the stable template if the new version was rolled back or has already run in a pod; a version that was never tried gets an ordinary rolling update. KeepPaused keeps the stable version running and leaves the workload paused with the new template. Release starts an ordinary rolling update. A workload that someone else paused stays paused. Defaults to KeepStable.
+                  deletionPolicy controls what happens if the Rollout is deleted while the workload's template is not the stable one, and no other Rollout takes the workload over. KeepStable keeps a version paused that waits for a person or for its turn. Otherwise it restores the stable template if the new version was rolled back or has already run in a pod, and a version that was never tried gets an ordinary rolling update. KeepPaused always leaves the workload paused with the new template. Release starts an ordinary rolling update. A workload that someone else paused stays paused. Defaults to KeepStable.
                 enum:
                 - KeepStable
                 - KeepPaused
@@ -2038,10 +2038,20 @@ spec:
                     description: unmet is true if the rolled-back version may not
                       serve as the fallback.
                     type: boolean
+                  updateReplicas:
+                    description: |-
+                      updateReplicas is the lowest size that a StatefulSet has had since a step last updated its pods. A scale-up has added the pods beyond it.
+                    format: int32
+                    type: integer
                   versionHash:
                     description: |-
                       versionHash is like core, but also ignores informational labels and annotations, such as helm.sh/chart. It is unset if the template has none.
                     maxLength: 63
+                    type: string
+                  withheld:
+                    description: withheld is the revision that was waiting at a gate
+                      when the Rollout was deleted.
+                    maxLength: 253
                     type: string
                 type: object
               release:

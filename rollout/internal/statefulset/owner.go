@@ -47,6 +47,15 @@ func Unclaim(set *appsv1.StatefulSet) {
 	}
 }
 
+// PassOn gives set to another Rollout, in memory. Without one, it is like [Unclaim].
+func PassOn(set *appsv1.StatefulSet, rollout string) {
+	if rollout == "" {
+		Unclaim(set)
+		return
+	}
+	Claim(set, rollout)
+}
+
 // AwaitsRollout reports whether a user has labeled set for a Rollout that has not claimed it yet.
 func AwaitsRollout(ctx context.Context, live client.Reader, set client.Object) (bool, error) {
 	if fence.TokenOf(set) > 0 {
