@@ -136,6 +136,9 @@ func (d *decider) start(command v1alpha1.CommandStatus) {
 	if st.Record.Replicas = 0; d.inPlace {
 		st.Record.Replicas = t.Replicas
 	}
+	if st.Record.UpdateReplicas = nil; d.stateful {
+		st.Record.UpdateReplicas = new(t.Replicas)
+	}
 	if asleep { // The steps begin when stable has pods again.
 		st.Release.Deadline = nil
 	}

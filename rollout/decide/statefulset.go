@@ -1,9 +1,16 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 // statefulSet is the strategy that updates pods in place. A step lowers the partition, and the StatefulSet
 // controller replaces the pods from the highest ordinal down. A rollback raises it and deletes those pods.
+//
+// A span is a number of pods from the highest ordinal down. It differs from the canary's size after a scale-up, which
+// leaves updated pods below stable ones.
 type statefulSet struct {
 	*decider
 	set *StatefulSet
@@ -17,14 +24,10 @@ func (ss *statefulSet) observe() workload {
 		canary.ByWeir, canary.ByWorkload = true, false
 	}
 	if canary != nil && isOnItsWayUp(ss.st) {
-		canary.Size, updated = max(0, n-ss.set.Partition), n-ss.lowestUpdated(canary.Revision)
+		canary.Size = ss.podsWith(max(0, n-ss.set.Partition))
+		updated = ss.podsWith(ss.updatedSpan())
 		if ss.hasQueued() {
 			canary.Size, updated = ss.countQueued(updated)
-		}
-		for i := range n - max(canary.Size, updated) {
-			if p := &ss.set.Pods[i]; p.Available && p.is(canary.Revision) {
-				canary.Available-- // It was updated out of order, and is not one of the step's pods.
-			}
 		}
 		ss.explainDelay(canary)
 		ss.allowLateStart(canary)
@@ -43,7 +46,7 @@ func (ss *statefulSet) observe() workload {
 	if ss.hasQueued() && !w.canQueue {
 		w.canary = nil // The release neither has pods nor asks for any, so it ends.
 	} else if canary != nil && ss.stage == v1alpha1.StageProgressing && !ss.hasQueued() {
-		w.begun = ss.begunOf(canary.Size)
+		w.begun = ss.podsWith(ss.begunOf(max(0, n-ss.set.Partition)))
 	}
 	return w
 }
@@ -83,34 +86,62 @@ func (ss *statefulSet) lowestUpdated(revision string) int32 {
 	for i := int32(len(ss.set.Pods)) - 1; i >= 0; i-- {
 		p := &ss.set.Pods[i]
 		returns := p.UID == "" || p.Terminating && ss.stage.GoesUp()
-		if p.Revision != revision && (!returns || ss.revisionAt(i) != revision) {
+		isRolledBack := p.Terminating && p.Token > 0 && !ss.holdsFailedPods() // Weir has deleted it.
+		if (p.Revision != revision || isRolledBack) && (!returns || ss.revisionAt(i) != revision) {
 			return i + 1
 		}
 	}
 	return 0
 }
 
+// updatedSpan returns the span in which all pods have the canary's revision, or are about to return with it.
+func (ss *statefulSet) updatedSpan() int32 {
+	return ss.in.Target.Replicas - ss.lowestUpdated(ss.st.Canary.Revision)
+}
+
+// podsWith returns how many pods the canary has once a span is updated.
+func (ss *statefulSet) podsWith(span int32) int32 {
+	below := ss.set.Pods[:ss.in.Target.Replicas-span]
+	return span + int32(len(filter(below, func(p Pod) bool { return p.is(ss.st.Canary.Revision) })))
+}
+
+// spanFor returns the longest span with which the canary has no more than a number of pods, or else the span that it has.
+func (ss *statefulSet) spanFor(pods int32) int32 {
+	has, span := ss.podsWith(0), int32(0)
+	for _, p := range slices.Backward(ss.set.Pods) {
+		if !p.is(ss.st.Canary.Revision) {
+			if has >= pods {
+				break
+			}
+			has++
+		}
+		span++
+	}
+	return span
+}
+
 func (ss *statefulSet) size(pods int32, why string) {
 	if ss.canary == nil {
 		return // The StatefulSet controller recreates the ControllerRevision.
 	}
+	span := ss.spanFor(pods)
 	if pods > max(ss.updated, ss.canary.Size) {
-		if ss.st.Release.VerifiedAt != nil { // A scale-down has removed updated pods.
+		if ss.st.Release.VerifiedAt != nil { // A scale-down or an eviction has removed updated pods.
 			ss.resetClock()
 			ss.gates = nil
 			ss.awaitPods()
 		}
-		pods = max(ss.updated, ss.canary.Size, ss.reach(pods))
+		span = max(ss.spanFor(max(ss.updated, ss.canary.Size)), ss.reach(span))
 	}
-	ss.ensurePartition(ss.partitionFor(pods), why)
+	ss.ensurePartition(ss.partitionFor(span), why)
 }
 
-// partitionFor returns the partition that lets count pods have the template.
-func (ss *statefulSet) partitionFor(count int32) int32 {
-	if count == 0 || ss.hasQueued() {
+// partitionFor returns the partition that lets a span have the template.
+func (ss *statefulSet) partitionFor(span int32) int32 {
+	if span == 0 || ss.hasQueued() || ss.mayHoldAgain(span) || ss.hasAddedPods() {
 		return v1alpha1.HeldPartition // This also holds the pods that a scale-up adds.
 	}
-	return ss.in.Target.Replicas - count
+	return ss.in.Target.Replicas - span
 }
 
 // ensurePartition sets the partition, and reports whether it is set and fenced against older writes.
@@ -131,6 +162,9 @@ func (ss *statefulSet) writePartition(partition int32, why string) {
 	if ss.stage.GoesUp() { // A fence must not undo a step that a former leader has just applied.
 		e.Raise, e.TokenOnly = partition < ss.set.Partition, partition == ss.set.Partition
 	}
+	if e.Raise {
+		ss.recordUpdateReplicas(ss.in.Target.Replicas)
+	}
 	ss.do(e)
 }
 
@@ -150,6 +184,7 @@ func (ss *statefulSet) maintain() {
 	if available, _ := countAvailable(ss.in); available > ss.set.CountedReady {
 		ss.readPods(podsInterval) // A pod that fails before the status has counted it causes no watch event.
 	}
+	ss.followScaling()
 	ss.reportExcess()
 	if (ss.stage.GoesUp() || ss.keepsServing) && !ss.deleting && len(ss.in.Problems) == 0 && !ss.isCanaryPrunable() {
 		ss.restoreRevision() // Users need it for a revert.

@@ -24,9 +24,13 @@ func (ss *statefulSet) keepsUpdatedPods() bool {
 	r, stable := &ss.st.Release, ss.st.Stable.Revision
 	ended := r.Cause != "" && r.Cause != v1alpha1.CauseReverted && r.Command.Action != v1alpha1.ActionAbort
 	inherited := r.Number == 0 && stable != "" && ss.set.Partition > 0 // from an earlier Rollout, or a user
-	holds := (ended || inherited) && ss.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold
+	isAborted := ss.stage == v1alpha1.StageAborted && r.Command.Action == v1alpha1.ActionAbort
+	holds := (ended || inherited || ss.wasHeldAtZero() && !isAborted) && ss.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold
 	if !holds && !ss.isBlameless() || ss.in.Target.Revision == stable {
 		return false
+	}
+	if holds && ss.in.Target.Replicas == 0 && ss.set.CurrentRevision != stable {
+		return true // The volumes have the data of that revision.
 	}
 	if ss.in.Target.Replicas == 0 && r.Cause == v1alpha1.CauseSuperseded { // A scale-up may yet save the pods.
 		return slices.ContainsFunc(ss.set.Condemned, func(p Pod) bool { return p.isOther(stable) })
@@ -40,6 +44,9 @@ func (ss *statefulSet) keepsUpdatedPods() bool {
 func (ss *statefulSet) isBlameless() bool {
 	if ss.set.has(func(p *Pod) bool { return p.is(RolledBackRevision) }) {
 		return false // A rollback has begun.
+	}
+	if ss.wasHeldAtZero() {
+		return false // No step has updated these pods.
 	}
 	cause := ss.st.Release.Cause
 	if i := slices.IndexFunc(ss.st.History, func(h v1alpha1.HistoryEntry) bool { return !h.Refused }); i >= 0 && !ss.stage.UnderWay() {
@@ -85,7 +92,8 @@ func (ss *statefulSet) restorePods() bool {
 		return !ss.replaceNext(func(p *Pod) bool { return p.is(RolledBackRevision) }, "its label names no revision")
 	}
 	stable := ss.stable.Revision
-	if ss.preventCompletion() || ss.set.StablePruned && !ss.hasUpdatedAtZero() || ss.set.CurrentRevision != stable && !ss.hasUpdatedAtZero() {
+	isCurrentWrong := ss.set.StablePruned || ss.set.CurrentRevision != stable
+	if ss.preventCompletion() || isCurrentWrong && !ss.forgetsAtZero() {
 		return ss.awaitCurrent()
 	}
 	isUpdated := func(p *Pod) bool { return p.isOther(stable) }
@@ -132,7 +140,7 @@ func (ss *statefulSet) restoreFailedPod() bool {
 		return false
 	}
 	g := ss.groupOf(p.Revision).orEmpty()
-	getsFix := at >= min(ss.set.Partition, n-ss.desiredSize()) || at > 0 && n-at <= ss.updatedOrDown()
+	getsFix := at >= min(ss.set.Partition, n-ss.spanFor(ss.desiredSize())) || at > 0 && n-at <= ss.updatedOrDown()
 	switch {
 	case getsFix, g.Stuck == "" && g.Crash == nil:
 		return false
@@ -239,7 +247,7 @@ func (ss *statefulSet) restart() {
 		ss.endRestart()
 	case next != nil && isQuiet && (!next.Ready || ss.canSparePod()):
 		waiting := ss.waiting // A restart does not change the state.
-		ss.deletePod(next, next.Revision, "it is older than the restart")
+		ss.deletePod(next, ss.returnsWith(next), "it is older than the restart")
 		ss.wake(ss.in.Now.Add(restartInterval))
 		ss.waiting = waiting
 	case len(ss.effects) > 0, ss.set.has(isUnavailable) && ss.set.CountedReady >= ss.in.Target.Replicas:
@@ -248,14 +256,14 @@ func (ss *statefulSet) restart() {
 	}
 }
 
-// nextToRestart returns an old pod that would return with the revision that it has, or nil. Unready pods come first,
+// nextToRestart returns an old pod that would return with the revision that it has, or a stray one, or nil. Unready pods come first,
 // and then the lowest ordinal.
 func (ss *statefulSet) nextToRestart() (next *Pod) {
 	// A repair is only about stable pods, and a rollback replaces the others anyway.
 	takesUpdated := !isRepairing(ss.st) && (ss.stage.GoesUp() || ss.keepsServing)
 	for i := range ss.set.Pods {
 		p := &ss.set.Pods[i]
-		isOld := p.is(ss.revisionAt(int32(i))) && NeedsRestart(ss.st, p.Created, p.Started)
+		isOld := (p.is(ss.revisionAt(int32(i))) || ss.isStray(int32(i))) && NeedsRestart(ss.st, p.Created, p.Started)
 		if isOld && (takesUpdated || p.is(ss.st.Stable.Revision)) && (next == nil || next.Ready && !p.Ready) {
 			next = p
 		}
@@ -273,7 +281,7 @@ func (ss *statefulSet) canSparePod() bool {
 
 func (ss *statefulSet) replaceBrokenPod() {
 	p, at := ss.set.first(func(p *Pod) bool { return p.Name == ss.canary.Injected.Pod })
-	if revision := ss.st.Canary.Revision; p != nil && ss.observed && ss.revisionAt(at) == revision {
-		ss.deletePod(p, revision, ss.canary.Injected.whyReplaced())
+	if revision := ss.st.Canary.Revision; p != nil && ss.observed && (ss.revisionAt(at) == revision || ss.isStray(at)) {
+		ss.deletePod(p, ss.returnsWith(p), ss.canary.Injected.whyReplaced())
 	}
 }

@@ -1,6 +1,10 @@
 package decide
 
-import "github.com/weir-dev/weir/apis/v1alpha1"
+import (
+	"slices"
+
+	"github.com/weir-dev/weir/apis/v1alpha1"
+)
 
 func (ss *statefulSet) hold(purpose holdPurpose) bool {
 	t := &ss.in.Target
@@ -18,7 +22,7 @@ func (ss *statefulSet) hold(purpose holdPurpose) bool {
 	case holdWhileWaiting:
 		if ss.stage.GoesUp() {
 			ss.updateFallback()
-			if ss.reportBypass(); ss.ensurePodsFenced() && ss.ensureCurrent() {
+			if ss.reportBypass(); ss.ensurePodsFenced() && ss.restoreAdded() && ss.ensureCurrent() {
 				ss.ensureStopped()
 			}
 		}
@@ -46,12 +50,12 @@ func (ss *statefulSet) prepareStep() bool {
 		return ss.prepareQueued()
 	}
 	ss.reportBypass()
-	if !ss.ensurePodsFenced() || !ss.ensureCurrent() {
+	if !ss.ensurePodsFenced() || !ss.restoreAdded() || !ss.ensureCurrent() {
 		return false
 	}
 	if ss.set.Token < ss.st.Record.TermSeq {
 		// The token must not confirm a partition that an edit has outdated.
-		return ss.ensurePartition(max(ss.set.Partition, ss.partitionFor(ss.desiredSize())), "a new process has taken over")
+		return ss.ensurePartition(max(ss.set.Partition, ss.partitionFor(ss.spanFor(ss.desiredSize()))), "a new process has taken over")
 	}
 	mustStop := ss.isWithheld() || ss.freeze() != nil || ss.keepsOnlyPod && ss.set.Partition > 0
 	// restoreFailedPod may need the partition that ensureStopped would lower.
@@ -61,9 +65,12 @@ func (ss *statefulSet) prepareStep() bool {
 	if ss.freeze() != nil && ss.updated < ss.desiredSize() {
 		return ss.stopForFreeze()
 	}
-	if c := ss.canary; c.wantsPods() && c.Available == 0 && ss.set.Pods[len(ss.set.Pods)-1].Revision != c.Revision &&
-		ss.freeze() == nil && !ss.isWithheld() && ss.reach(c.Size) > c.Size {
-		ss.size(ss.reach(c.Size), "a pod that cannot start keeps those of the step from being updated")
+	if !ss.followUpdate() {
+		return false
+	}
+	span := ss.in.Target.Replicas - ss.set.Partition
+	if ss.awaitsFirstPod() && ss.freeze() == nil && !ss.isWithheld() && ss.reach(span) > span {
+		ss.size(ss.podsWith(ss.reach(span)), "a pod that cannot start keeps those of the step from being updated")
 		return false
 	}
 	if ss.restoreFailedPod() {
@@ -73,6 +80,15 @@ func (ss *statefulSet) prepareStep() bool {
 		return !ss.unblock()
 	}
 	return true
+}
+
+// awaitsFirstPod reports whether the partition asks for pods, and the update has yet to bring the first of them.
+func (ss *statefulSet) awaitsFirstPod() bool {
+	n, canary := ss.in.Target.Replicas, ss.st.Canary.Revision
+	if ss.canary == nil || ss.set.Partition >= n || ss.set.Pods[n-1].Revision == canary {
+		return false
+	}
+	return !slices.ContainsFunc(ss.set.Pods[ss.set.Partition:], func(p Pod) bool { return p.is(canary) && p.Available })
 }
 
 // mayReplace reports whether the release may replace the unready pod at an index. A step does not skip ready
@@ -192,7 +208,7 @@ func (ss *statefulSet) ensureStopped() bool {
 
 // ensureClosed stops the update after a release has ended, and reports whether that is in effect.
 func (ss *statefulSet) ensureClosed() bool {
-	if ss.keepsServing {
+	if ss.keepsServing && !ss.wasHeldAtZero() {
 		return ss.ensureCurrent() && ss.ensureStopped()
 	}
 	return ss.ensurePartition(v1alpha1.HeldPartition, "the template was not promoted")
@@ -213,7 +229,11 @@ func (ss *statefulSet) settle() bool {
 		return false
 	}
 	if t.Revision != ss.st.Stable.Revision {
-		return t.Replicas > 0 || ss.await(WaitScaledToZero, "the scale-down to zero to finish")
+		if t.Replicas > 0 {
+			return true
+		}
+		ss.recordGeneration()
+		return ss.await(WaitScaledToZero, ss.scaleUpText())
 	}
 	ss.recordGeneration() // Users and pipelines compare it.
 	ss.rest()
@@ -292,8 +312,8 @@ func (ss *statefulSet) firstStable() *podGroup {
 	}); p != nil && ss.held {
 		return ss.groupOf(p.Revision)
 	}
-	if ss.held && ss.st.Stable.Revision != "" && ss.set.CurrentRevision != t.Revision {
-		return ss.groupOf(ss.set.CurrentRevision) // The stable revision was pruned, which must not end the hold.
+	if ss.held && (ss.st.Stable.Revision != "" || t.Replicas == 0) && ss.set.CurrentRevision != t.Revision {
+		return ss.groupOf(ss.set.CurrentRevision) // Neither a pruned stable revision nor a lack of pods ends the hold.
 	}
 	if g := ss.groupOf(t.Revision); g != nil && g.Available == t.Replicas {
 		return g
@@ -305,7 +325,7 @@ func (ss *statefulSet) firstStable() *podGroup {
 func (ss *statefulSet) bypassedTo() *podGroup {
 	t, stable, current := &ss.in.Target, ss.st.Stable.Revision, ss.groupOf(ss.set.CurrentRevision)
 	if ss.stage.UnderWay() || !ss.observed || stable == "" || t.Revision == stable || current == nil || current.Revision == stable ||
-		ss.keepsUpdatedPods() || current.Pods == 0 && !ss.hasUpdatedAtZero() || ss.set.has(func(p *Pod) bool { return p.isOther(current.Revision) }) {
+		ss.keepsUpdatedPods() || ss.wasHeldAtZero() || current.Pods == 0 && !ss.hasUpdatedAtZero() || ss.set.has(func(p *Pod) bool { return p.isOther(current.Revision) }) {
 		return nil
 	}
 	if current.Revision == ss.st.Release.FailedRevision && current.Available == 0 && ss.set.Partition > 0 && t.Replicas > 0 && len(ss.set.Condemned) > 0 {
@@ -315,7 +335,12 @@ func (ss *statefulSet) bypassedTo() *podGroup {
 }
 
 // hasUpdatedAtZero reports whether the StatefulSet has no pods and has made its template the current revision.
-// That cannot be undone.
 func (ss *statefulSet) hasUpdatedAtZero() bool {
-	return len(ss.set.Pods)+len(ss.set.Condemned) == 0 && ss.set.CurrentRevision == ss.in.Target.Revision
+	return ss.set.isEmpty() && ss.set.CurrentRevision == ss.in.Target.Revision
+}
+
+// forgetsAtZero reports whether the current revision cannot be corrected before a scale-up. Without the mutating
+// policy, the StatefulSet controller would overwrite it at once.
+func (ss *statefulSet) forgetsAtZero() bool {
+	return ss.set.isEmpty() && (ss.in.Target.Hold == v1alpha1.HoldPaused || ss.in.Target.Label == "")
 }

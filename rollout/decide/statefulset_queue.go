@@ -25,19 +25,29 @@ func (ss *statefulSet) isCanaryPrunable() bool {
 // countQueued returns the canary's size behind a queued template, and how many of the updated pods it keeps.
 func (ss *statefulSet) countQueued(updated int32) (size, kept int32) {
 	t := &ss.in.Target
-	kept = min(updated, t.Replicas-ss.lowestAllowed())
+	kept = min(updated, ss.podsWith(t.Replicas-ss.lowestAllowed())-ss.countExcess())
 	if ss.old.Record.Lowered && ss.old.Canary.Replicas == 0 || ss.set.CurrentRevision == t.Revision {
 		return kept, kept // The step has not begun, or a scale to zero has bypassed it.
 	}
-	return max(kept, t.Replicas-ss.lowestAsked()), kept
+	return max(kept, ss.askedPods()), kept
 }
 
-// lowestAsked returns the index of the lowest pod that the step or the promotion asks for.
-func (ss *statefulSet) lowestAsked() int32 {
+// askedPods returns how many pods the step or the promotion asks for.
+func (ss *statefulSet) askedPods() int32 {
 	if ss.stage != v1alpha1.StageProgressing {
-		return 0
+		return ss.in.Target.Replicas
 	}
-	return ss.in.Target.Replicas - ss.askedSize()
+	return ss.askedSize()
+}
+
+// lowestAsked returns the index of the lowest of the highest pods that make up that number.
+func (ss *statefulSet) lowestAsked() int32 {
+	return ss.in.Target.Replicas - ss.askedPods()
+}
+
+// countExcess returns how many pods have a revision that was pinned for other pods.
+func (ss *statefulSet) countExcess() int32 {
+	return int32(len(filter(ss.set.Pods[:ss.lowestAllowed()], func(p Pod) bool { return p.is(ss.st.Canary.Revision) })))
 }
 
 // lowestAllowed returns the index below which pods can have got the canary only from a pin for other pods.
@@ -50,10 +60,10 @@ func (ss *statefulSet) prepareQueued() bool {
 	if !ss.ensurePodsFenced() || !ss.ensureStopped() {
 		return false
 	}
-	if !ss.awaitObserved() || !ss.restoreExcess() {
+	if !ss.awaitObserved() || !ss.restoreExcess() || !ss.restoreAdded() {
 		return false
 	}
-	from := ss.in.Target.Replicas - ss.desiredSize()
+	from := ss.in.Target.Replicas - ss.spanFor(ss.desiredSize())
 	next := ss.nextToUpdate(from)
 	switch {
 	case ss.freeze() != nil && ss.updated < ss.desiredSize():
@@ -75,7 +85,7 @@ func (ss *statefulSet) prepareQueued() bool {
 
 // nextToUpdate returns the pod at or above an index that may be deleted now to get the canary, or nil.
 func (ss *statefulSet) nextToUpdate(from int32) *Pod {
-	highest := ss.in.Target.Replicas - ss.updated - 1
+	highest := ss.in.Target.Replicas - ss.updatedSpan() - 1
 	switch p, at := ss.set.first(isUnavailable); {
 	case p == nil && highest >= from:
 		return &ss.set.Pods[highest]
@@ -102,6 +112,7 @@ func (ss *statefulSet) ensurePinnedFrom(from int32) bool {
 		return true
 	}
 	_, lowest := ss.set.first(func(p *Pod) bool { return p.is(canary) }) // A scale-up leaves updated pods below those of the step.
+	ss.recordUpdateReplicas(ss.in.Target.Replicas)
 	ss.do(Effect{Kind: EffectSetRevision, Revision: canary, Partition: min(from, lowest), Raise: true, Why: ss.stepText()})
 	return ss.await(WaitWorkload, awaitsObservation)
 }
@@ -109,8 +120,7 @@ func (ss *statefulSet) ensurePinnedFrom(from int32) bool {
 // hasExcess reports whether a pod has to give up a revision that was pinned for other pods. With onFailure
 // Hold it keeps it, because it may have changed its data.
 func (ss *statefulSet) hasExcess() bool {
-	return ss.stable != nil && ss.in.Rollout.Spec.OnFailure != v1alpha1.FailureHold &&
-		slices.ContainsFunc(ss.set.Pods[:ss.lowestAllowed()], func(p Pod) bool { return p.is(ss.st.Canary.Revision) })
+	return ss.stable != nil && !ss.holdsFailedPods() && ss.countExcess() > 0
 }
 
 // restoreExcess rolls back one such pod, and reports whether it has nothing to do for now.

@@ -7,7 +7,7 @@ import (
 	"github.com/weir-dev/weir/rollout/words"
 )
 
-// reach returns how many pods may have the template now, if the step asks for count. A step waits for
+// reach returns the span that may have the template now, if the step asks for count. A step waits for
 // unavailable pods only before it takes a ready one down. A promotion waits for none.
 func (ss *statefulSet) reach(count int32) int32 {
 	n, free := ss.in.Target.Replicas, ss.updatedOrDown()
@@ -19,7 +19,7 @@ func (ss *statefulSet) reach(count int32) int32 {
 		return 0 // The pods start from the first one up; see updateIfDown.
 	case at == 0, n-at <= count, n-at > free:
 		return min(count, free)
-	case p.Terminating, p.is(ss.st.Canary.Revision), !ss.isStuck(p), !ss.isApprovedFor(n - at):
+	case p.Terminating, p.is(ss.st.Canary.Revision), !ss.isStuck(p), !ss.isApprovedFor(ss.podsWith(n - at)):
 		return 0 // A pod that starts by itself keeps its version.
 	default:
 		return n - at // The step's own pods may not even be created before this one is ready.
@@ -30,7 +30,7 @@ func (ss *statefulSet) reach(count int32) int32 {
 // an earlier release among the highest count.
 func (ss *statefulSet) blocker(count int32) (*Pod, int32) {
 	n := ss.in.Target.Replicas
-	for i := range n - ss.updated {
+	for i := range n - ss.updatedSpan() {
 		if p := &ss.set.Pods[i]; !p.Available && (i < n-count || !p.isOther(ss.st.Stable.Revision)) {
 			return p, i
 		}
@@ -58,7 +58,7 @@ func (ss *statefulSet) begunOf(count int32) int32 {
 	for count > least && ss.set.Pods[ss.in.Target.Replicas-count].exists() {
 		count--
 	}
-	if count > 0 && !ss.isApprovedFor(count) {
+	if count > 0 && !ss.isApprovedFor(ss.podsWith(count)) {
 		return 0
 	}
 	return count
@@ -82,6 +82,8 @@ func (ss *statefulSet) reportExcess() {
 	}
 	var although string
 	switch asked := ss.askedSize(); {
+	case ss.hasAddedPods():
+		return // They are being rolled back.
 	case ss.stage == v1alpha1.StageProgressing && c.Size > asked:
 		although = fmt.Sprintf("%s asks for %d", ss.stepText(), asked)
 	case ss.stage == v1alpha1.StageAborted && ss.keepsServing && ss.st.Record.Replicas > 0 && n > ss.st.Record.Replicas:
@@ -89,8 +91,12 @@ func (ss *statefulSet) reportExcess() {
 	default:
 		return
 	}
+	var added string
+	if ss.holdsFailedPods() {
+		added = "a scale-up adds, because onFailure is Hold, or that "
+	}
 	ss.edit()
 	ss.event(EventWarning, "StepExceeded", "Observe", fmt.Sprintf(
-		"Revision %s gets %d of %s, although %s: it keeps its pods, and gets those that a scale-up adds or that cannot start with the older template. %s rolls them back",
-		c.Revision, c.Size, words.Count(n, "pod"), although, words.Command("abort", ss.reference())))
+		"Revision %s gets %d of %s, although %s: it keeps its pods, and gets those that %scannot start with the older template. %s rolls them back",
+		c.Revision, c.Size, words.Count(n, "pod"), although, added, words.Command("abort", ss.reference())))
 }

@@ -110,6 +110,8 @@ func (s *StatefulSet) all(yield func(*Pod) bool) {
 	}
 }
 
+func (s *StatefulSet) isEmpty() bool { return len(s.Pods)+len(s.Condemned) == 0 }
+
 func (s *StatefulSet) withRevision(revision string) []*Pod {
 	return filter(slices.Collect(s.all), func(p *Pod) bool { return p.is(revision) })
 }

@@ -2,7 +2,6 @@ package decide
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -11,15 +10,11 @@ import (
 
 // explainDelay keeps a step that waits for pods of other revisions from counting against the canary.
 func (ss *statefulSet) explainDelay(canary *podGroup) {
-	own := ss.set.Pods[ss.in.Target.Replicas-canary.Size:]
-	if len(own) > 0 && canary.Stuck != "" && !ss.set.has(func(p *Pod) bool { return p.is(canary.Revision) && !p.Available }) ||
-		slices.ContainsFunc(own, func(p Pod) bool { return p.is(canary.Revision) && !p.Available }) {
+	isStarting := ss.set.has(func(p *Pod) bool { return p.is(canary.Revision) && !p.Available })
+	if isStarting || canary.Size > 0 && canary.Stuck != "" {
 		return // The step's own pods cannot be created, or do not start.
 	}
 	p, at := ss.set.first(isUnavailable)
-	if p != nil && p.is(canary.Revision) && canary.Available < canary.Size {
-		return // They wait for a pod that was updated out of order.
-	}
 	canary.Stalled = ss.in.Now
 	switch condemned := ss.set.lastCondemned(); {
 	case p == nil && condemned != nil && ss.isStuck(condemned):

@@ -43,7 +43,7 @@ func TestStatefulSets(t *testing.T) {
 			for policy, wanted := range map[string]bool{
 				"weir-hold-statefulset": either, "weir-keep-hold-statefulset": either, "weir-orphan-statefulset": either,
 				"weir-scale-to-zero": either, "weir-scale-statefulset": either,
-				"weir-recreated-workload": tc.rollouts, "weir-recreated-statefulset": tc.rings, "weir-stop-datacenter": tc.rings,
+				"weir-recreated-workload": tc.rollouts, "weir-keep-revision": tc.rollouts, "weir-recreated-statefulset": tc.rings, "weir-stop-datacenter": tc.rings,
 			} {
 				want[policy] = wanted
 				got[policy] = slices.ContainsFunc(objects, func(o *unstructured.Unstructured) bool { return o.GetName() == policy })

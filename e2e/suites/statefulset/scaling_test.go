@@ -2,9 +2,11 @@ package statefulset
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
 	"github.com/weir-dev/weir/e2e/framework"
@@ -24,7 +26,100 @@ func TestScaleDuringStep(t *testing.T) {
 	scale("3")
 	s.AwaitPods("v1", "v1", "v2")
 	scale("4")
-	s.AwaitEvent("StepExceeded", "2 of 4 pods")
+	s.AwaitPods("v1", "v1", "v2", "v1")
+}
+
+func withApproval() v1alpha1.RolloutSpec {
+	gates := &v1alpha1.Gates{Approvals: []v1alpha1.ApprovalGate{{Name: "sre"}}}
+	return v1alpha1.RolloutSpec{Steps: []v1alpha1.Step{{Replicas: new(intstr.FromInt32(1)), Gates: gates}}}
+}
+
+func scaleTo(s *framework.StatefulSet, replicas int32) {
+	s.T.Helper()
+	s.MustKubectl(framework.Carol, "", "scale", "statefulset/shop", "--replicas", fmt.Sprint(replicas))
+	s.Manifest.Spec.Replicas = &replicas
+}
+
+func awaitApproval(s *framework.StatefulSet) {
+	s.T.Helper()
+	s.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
+}
+
+// TestScaleUpAtApproval adds pods, and evicts the updated one, while an approval is open.
+func TestScaleUpAtApproval(t *testing.T) {
+	t.Parallel()
+	s := newSet(t, 2)
+	s.Start(withApproval())
+	s.Push("v2", nil)
+	awaitApproval(s)
+	s.ExpectCreated("shop-1 v2")
+
+	scaleTo(s, 4)
+	s.AwaitPods("v1", "v2", "v1", "v1")
+	s.ExpectCreated("shop-2 v1", "shop-3 v1")
+
+	s.DeletePod("shop-1")
+	s.AwaitPods("v1", "v1", "v1", "v2")
+	awaitApproval(s)
+
+	weir(s, 0, "promote")
+	s.Await("the promotion", framework.Promoted(1))
+	s.AwaitPods("v2", "v2", "v2", "v2")
+}
+
+// TestScaleUpOfOnlyPod adds pods to a StatefulSet that Kubernetes takes for fully updated.
+func TestScaleUpOfOnlyPod(t *testing.T) {
+	t.Parallel()
+	s := newSet(t, 1)
+	s.Start(withApproval())
+	s.Push("v2", nil)
+	awaitApproval(s)
+
+	scaleTo(s, 3)
+	s.Await("one updated pod beside two stable ones", func(r *v1alpha1.Rollout) bool {
+		isSettled := r.Status.Canary.Replicas == 1 && r.Status.Stable.AvailableReplicas == 2
+		return isSettled && framework.State(r) == v1alpha1.ReasonWaitingForApproval
+	})
+}
+
+// TestPushAtZero pushes while an autoscaler has removed all pods.
+func TestPushAtZero(t *testing.T) {
+	t.Parallel()
+	s := newSet(t, 2)
+	s.Start(withApproval())
+	scaleTo(s, 0)
+	s.AwaitPods()
+
+	s.Push("v2", nil)
+	s.Await("the wait for a scale-up", func(r *v1alpha1.Rollout) bool { return r.Status.Wait.Reason == v1alpha1.WaitScaledToZero })
+	weir(s, 0, "why")
+
+	scaleTo(s, 3)
+	awaitApproval(s)
+	s.AwaitPods("v1", "v1", "v2")
+	if created := s.Created(); !framework.PausedMode() && (slices.Contains(created, "shop-0 v2") || slices.Contains(created, "shop-1 v2")) {
+		framework.Unsafe(t, "pods beyond the step have started with v2: %v", created)
+	}
+}
+
+// TestRenameWithHold renames the Rollout at an approval. The updated pod must neither go back, nor get company.
+func TestRenameWithHold(t *testing.T) {
+	t.Parallel()
+	s := newSet(t, 2)
+	spec := withApproval()
+	spec.OnFailure = v1alpha1.FailureHold
+	s.Start(spec)
+	s.Push("v2", nil)
+	awaitApproval(s)
+	s.ExpectCreated("shop-1 v2")
+
+	renamed := s.NewRollout(spec)
+	renamed.Name = "renamed"
+	s.Create(renamed)
+	s.Delete(s.NewRollout(spec))
+	s.AwaitNamed(renamed.Name, "the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
+	s.AwaitPods("v1", "v2")
+	s.ExpectCreated()
 }
 
 // TestScaleOutWithMembers adds pods that start only with the template that lists them.

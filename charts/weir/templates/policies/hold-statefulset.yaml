@@ -75,6 +75,39 @@ spec:
     {{- include "weir.keepManagers" $ | nindent 4 }}
 ---
 {{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-hold-statefulset") }}
+{{- if include "weir.statefulSets" $ }}
+---
+# Pods below the partition start from status.currentRevision. The StatefulSet controller sets that to the
+# template once no pod has another version, which is always so at zero replicas. It can also write an old
+# value from its cache. So while a Rollout holds its StatefulSet, only Weir may change the field.
+apiVersion: {{ . }}
+kind: MutatingAdmissionPolicy
+metadata:
+  name: weir-keep-revision
+  labels: {{- include "weir.labels" $ | nindent 4 }}
+spec:
+  failurePolicy: Ignore # Weir also rolls such pods back, and a StatefulSet needs its status.
+  reinvocationPolicy: Never
+  matchConstraints:
+    objectSelector: {{- include "weir.heldSelector" $ | nindent 6 }}
+    resourceRules:
+      - {apiGroups: [apps], apiVersions: [v1], resources: [statefulsets/status], operations: [UPDATE]}
+  matchConditions:
+    - name: changes-held-revision
+      expression: >-
+        !(oldObject.?status.?currentRevision.orValue('') in ['', object.?status.?currentRevision.orValue('')])
+        && oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) >= (object.?status.?replicas.orValue(0) == 0 ? 1 : {{ $held }})
+        && oldObject.metadata.?annotations['weir.dev/owner-kind'].orValue('') == 'Rollout'
+        && oldObject.metadata.?labels['weir.dev/rollout'].orValue('off') != 'off'
+        && !(request.userInfo.username in {{ include "weir.celReleasers" $ }})
+  mutations:
+    - patchType: JSONPatch
+      jsonPatch:
+        expression: >-
+          [JSONPatch{op: 'add', path: '/status/currentRevision', value: oldObject.status.currentRevision}]
+---
+{{ include "weir.binding" (dict "root" $ "apiVersion" . "kind" "MutatingAdmissionPolicyBinding" "name" "weir-keep-revision") }}
+{{- end }}
 {{- else }}
 # Without MutatingAdmissionPolicy, a write that would let a held StatefulSet update its pods is
 # denied instead of corrected, so the manifest must set the partition. To opt out, set the label

@@ -119,13 +119,19 @@ func (c *sync) writeStatus(read setStatus) bool {
 	}
 	if n := c.set.replicas; st.pods == n && st.ready == n && st.updated == n {
 		if st.current, by = st.update, completed; n == 0 {
-			by, env.escaped[st.update] = scaledToZero, scaledToZero
+			by = scaledToZero
 		}
 	}
 	if c.set.unheld {
 		env.escaped[st.update] = notHeld
 	}
-	if st == read || st == env.set.Live().setStatus || env.cached.set != env.set.Head() && env.Chance(1, 2) {
+	isChanged := st != read
+	if env.keepsRevision(&st) {
+		st.current = env.set.Live().current
+	} else if by == scaledToZero {
+		env.escaped[st.update] = scaledToZero
+	}
+	if !isChanged || st == env.set.Live().setStatus || env.cached.set != env.set.Head() && env.Chance(1, 2) {
 		return false
 	}
 	live := env.set.Live()
@@ -144,6 +150,13 @@ func (c *sync) writeStatus(read setStatus) bool {
 	}
 	s.setStatus, env.wrote.set = st, env.set.Head()
 	return true
+}
+
+// keepsRevision reports whether the policy weir-keep-revision applies to a write of the status.
+func (env *environment) keepsRevision(st *setStatus) bool {
+	s := env.set.Live()
+	isHeld := s.partition == held || s.partition > 0 && st.pods == 0
+	return !env.cfg.Validating && s.label == name && s.current != 0 && isHeld
 }
 
 func count(b bool) int32 {

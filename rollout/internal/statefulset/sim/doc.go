@@ -10,13 +10,15 @@
 //	    frozen push ends no release unless it goes back
 //	U4  no Freeze holds the return to the previous stable version
 //	U5  scaling neither takes the last stable pod nor blocks a release, and an event reports excess pods
+//	U6  scaling, also to and from zero, leaves a version no more pods than its step allows, and makes none stable
+//	U7  renaming the Rollout rolls out no version, and deleting it none that was waiting
 //	R1  a restart reaches the stable pods, whatever another version waits for
 //	R2  a failed version needs a retry, also with other restart marks or informational labels
 //	W1  a pod gets a new version only if a recorded step allows it, or if it cannot start without it;
 //	    a newer push does not take back a step of all pods
 //	W2  Weir deletes a ready pod only while all others are available, and no step takes down a ready pod
 //	    while a stable one is unavailable
-//	W3  during a step, a lost pod returns with the version that it had
+//	W3  during a step, a lost pod returns with the version that it had; without onFailure Hold, the step may update it again
 //	W4  closing the hold is the first write of a rollback, no pod gets the failed template afterward,
 //	    and a pod that Weir deletes returns as stable
 //	W5  a release restarts each pod once, and a former leader deletes no pod

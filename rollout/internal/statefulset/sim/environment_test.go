@@ -121,6 +121,8 @@ type pod struct {
 	relabeled     bool
 	// excess is true if the pod has got a version that Weir had pinned for other pods.
 	excess bool
+	// added is true if a scale-up has given the pod a version that is not stable.
+	added bool
 }
 
 // label returns the template that the pod's label names, or 0.
@@ -213,6 +215,7 @@ type environment struct {
 	ledger
 	story
 	restartStory
+	deletion
 	// outages has the second in which Degraded became True, for each outage.
 	outages []int64
 	// member is nil unless the Rollout is part of a chain.
@@ -221,22 +224,7 @@ type environment struct {
 
 func newEnvironment(base *faults.Environment, cfg config) *environment {
 	env := &environment{Environment: base, cfg: cfg, history: []template{1}}
-	r := &v1alpha1.Rollout{}
-	r.Name, r.Namespace, r.UID, r.Generation = name, "shop", "rollout", 1
-	r.Spec = v1alpha1.RolloutSpec{
-		WorkloadRef: v1alpha1.WorkloadReference{APIVersion: "apps/v1", Kind: v1alpha1.KindStatefulSet, Name: name},
-		Steps:       parseSteps(cfg.Steps), ProgressDeadline: "2m", PropagationDelay: cfg.Delay,
-	}
-	if cfg.Analysis {
-		r.Spec.Analysis, r.Spec.WatchAfterPromotion = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "errors"}}}, "0s"
-	}
-	if cfg.Hold {
-		r.Spec.OnFailure = v1alpha1.FailureHold
-	}
-	if cfg.HoldIfDown {
-		r.Spec.OnStableDown = v1alpha1.StableDownHold
-	}
-	*env.rollout.Live() = r
+	*env.rollout.Live() = cfg.rollout()
 	s := env.set.Live()
 	*s = set{uid: "set", generation: 1, replicas: cfg.Replicas, template: 1, origin: origin{unheld: true}}
 	if cfg.Validating {
@@ -252,6 +240,25 @@ func newEnvironment(base *faults.Environment, cfg config) *environment {
 		return env.lead
 	}, &env.rollout, &env.set, &env.approvals, &env.verdict)
 	return env
+}
+
+func (cfg *config) rollout() *v1alpha1.Rollout {
+	r := &v1alpha1.Rollout{}
+	r.Name, r.Namespace, r.UID, r.Generation = name, "shop", "rollout", 1
+	r.Spec = v1alpha1.RolloutSpec{
+		WorkloadRef: v1alpha1.WorkloadReference{APIVersion: "apps/v1", Kind: v1alpha1.KindStatefulSet, Name: name},
+		Steps:       parseSteps(cfg.Steps), ProgressDeadline: "2m", PropagationDelay: cfg.Delay,
+	}
+	if cfg.Analysis {
+		r.Spec.Analysis, r.Spec.WatchAfterPromotion = &v1alpha1.Analysis{TemplateRefs: []v1alpha1.TemplateReference{{Name: "errors"}}}, "0s"
+	}
+	if cfg.Hold {
+		r.Spec.OnFailure = v1alpha1.FailureHold
+	}
+	if cfg.HoldIfDown {
+		r.Spec.OnStableDown = v1alpha1.StableDownHold
+	}
+	return r
 }
 
 func parseSteps(text string) []v1alpha1.Step {

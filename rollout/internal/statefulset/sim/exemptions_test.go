@@ -6,8 +6,10 @@ import "github.com/weir-dev/weir/rollout/internal/simtest"
 const (
 	// W1, W3, W4, G1: a user has let the StatefulSet go, or it had no label or no stable version yet.
 	notHeld = "the StatefulSet is not held"
-	// W1: admission cannot change the partition in a write to /scale.
-	scaledUp = "a scale-up adds pods above the partition"
+	// U6: admission cannot change the partition in a write to /scale. Weir rolls such a pod back, unless the step asks for it.
+	addedInUpdate = "a scale-up adds pods while a step restarts others"
+	// U6: a partition that holds added pods would also downgrade an updated pod that is evicted.
+	addedUnderHold = "a scale-up adds updated pods, because onFailure is Hold"
 
 	// W1, W3, W4: a pod below the partition gets status.currentRevision, which Weir has not corrected yet.
 	// G1: at zero replicas, it cannot. Only that case may outlast a rollback; see currentExemption.
@@ -41,6 +43,8 @@ const (
 	// W5: the deletion was already sent. It fails before the successor takes a pod down.
 	deletionInFlight = "a former leader's deletion lands before the fence"
 
+	// U3: no partition lets it return as it is. The step updates another pod in its place.
+	strayRestarted = "a restart replaces an updated pod below a stable one"
 	// U3: an abort counts again if its retry has ended without a result.
 	abortedEarlier = "a version that a user has aborted is refused"
 
@@ -53,7 +57,8 @@ const (
 // limits are in schedules per million.
 var limits = simtest.Limits{
 	notHeld:          180_000,
-	scaledUp:         120_000,
+	addedInUpdate:    60_000,
+	addedUnderHold:   50_000,
 	scaledToZero:     75_000,
 	completed:        85_000,
 	overwritten:      2_000,
@@ -68,6 +73,7 @@ var limits = simtest.Limits{
 	restartUndone:    12_000,
 	deletionInFlight: 5_000,
 	abortedEarlier:   100,
+	strayRestarted:   10_000,
 	abandoned:        100,
 	savedByScaleUp:   100,
 }

@@ -8,10 +8,12 @@ import (
 )
 
 func (env *environment) checkPodsOfStep(r *reconciler, revision string, pods int32) {
-	for _, p := range r.pods[r.read.replicas-pods : r.read.replicas] {
-		if !p.Available || p.Revision != revision {
-			env.Violate("G1", "the step goes on although %s is not available with %s", p.Name, revision)
-		}
+	var available int32
+	for _, p := range r.pods[:r.read.replicas] {
+		available += count(p.Available && p.Revision == revision)
+	}
+	if available < pods {
+		env.Violate("G1", "the step goes on with %d of %d available pods of %s", available, pods, revision)
 	}
 }
 

@@ -30,6 +30,8 @@ type ledger struct {
 	raised bool
 	// wasLetGo is true if a user has taken the StatefulSet from Weir.
 	wasLetGo bool
+	// fewestReplicas is the lowest size since Weir last let a release update pods.
+	fewestReplicas int32
 	// wasScaledUp is true if a user or the autoscaler has added replicas.
 	wasScaledUp bool
 	// escaped is the exemption by which each template has got past the hold, if any.
@@ -94,16 +96,20 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	case s.partition > before.partition, stable == s.template:
 		return
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
+		if r.read.current != s.template || !env.cfg.Hold { // Otherwise it keeps the pods that it has.
+			env.checkLetGo(s)
+		}
 		s.unheld = true
 		return
 	}
 	env.hadAll[s.template] = env.hadAll[s.template] || s.partition == 0
+	env.noteGrant(r)
 	isDown := func(p decide.Pod) bool { return !p.Available && !p.Terminating && p.Revision == st.Stable.Revision }
 	isUp := func(p decide.Pod) bool { return p.Ready && p.Revision != s.template.String() }
 	for i := s.partition; i < s.replicas; i++ {
 		switch p := &seen[i]; {
-		case p.Revision == s.template.String(), r.read.templateAt(i) == s.template:
-		case s.template.String() != st.Canary.Revision || s.replicas-i > allowedPods(r.rollout, s.replicas) && !r.mayReplaceStuck(s.partition):
+		case p.Revision == s.template.String() && !env.isRolledBackAsAdded(p, i), r.read.templateAt(i) == s.template:
+		case s.template.String() != st.Canary.Revision || r.podsFrom(i) > allowedPods(r.rollout, s.replicas) && !r.mayReplaceStuck(s.partition, i):
 			env.Violate("W1", "partition %d updates %s, which no step allows", s.partition, p.Name)
 		case st.Release.Stage == v1alpha1.StageProgressing && isUp(*p) && slices.ContainsFunc(seen, isDown):
 			env.Violate("W2", "partition %d takes down %s while a stable pod is unavailable", s.partition, p.Name)
@@ -111,7 +117,7 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 			env.Violate("G1", "partition %d updates %s, but the step does not start over", s.partition, p.Name)
 		default:
 			env.takedowns++
-			env.checkGrowth(r, s.replicas-i)
+			env.checkGrowth(r, r.podsFrom(i))
 			if i == 0 && st.Release.Stage == v1alpha1.StageProgressing {
 				env.checkLastPod(r)
 			}
@@ -119,12 +125,21 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	}
 }
 
+// podsFrom returns how many pods have the canary's version once those from an ordinal up do.
+func (r *reconciler) podsFrom(from int32) int32 {
+	pods := r.read.replicas - from
+	for _, p := range r.pods[:from] {
+		pods += count(p.Revision == r.rollout.Status.Canary.Revision && !p.Terminating)
+	}
+	return pods
+}
+
 // mayReplaceStuck reports whether a step may extend to an older pod that is not ready, which needs all older
 // pods above it to be down too. Only an outage of two minutes extends it to the first pod.
-func (r *reconciler) mayReplaceStuck(from int32) bool {
+func (r *reconciler) mayReplaceStuck(from, i int32) bool {
 	is, pods := &r.rollout.Status.Release, r.pods[from:r.read.replicas]
 	outage := !r.env.cfg.HoldIfDown && is.StableDownSince != nil && r.Clock().Sub(is.StableDownSince.Time) >= 2*time.Minute
-	return is.Stage.GoesUp() && !r.rollout.Spec.Paused && (from > 0 || outage) &&
+	return is.Stage.GoesUp() && !r.rollout.Spec.Paused && (i > 0 || outage) &&
 		!slices.ContainsFunc(pods, func(p decide.Pod) bool { return p.Ready && p.Revision != r.read.template.String() })
 }
 
@@ -133,13 +148,14 @@ func (env *environment) checkPin(r *reconciler, p pin) {
 	if had := &r.pods[p.from]; had.Revision != p.template.String() && (had.UID != "" && !had.Terminating || r.read.current != p.template) {
 		env.checkUpdate(r, p.template, p.from)
 	}
+	env.noteGrant(r)
 	env.hadAll[p.template] = env.hadAll[p.template] || p.from == 0
 }
 
 // checkUpdate checks a write that gives a pod a version without the partition.
 func (env *environment) checkUpdate(r *reconciler, t template, i int32) {
 	st, n := &r.rollout.Status, r.read.replicas
-	if t.String() != st.Canary.Revision || n-i > allowedPods(r.rollout, n) {
+	if t.String() != st.Canary.Revision || r.podsFrom(i) > allowedPods(r.rollout, n) {
 		env.Violate("W1", "%s gets %s, which no step allows", podNames[i], t)
 	}
 	if st.Release.VerifiedAt != nil {
@@ -184,7 +200,10 @@ func (env *environment) checkCreated(i int32, seen *set) {
 			env.Violate("W4", "%s gets %s after the rollback", podNames[i], t)
 		}
 	case i >= seen.grantedOf:
-		env.exempt(scaledUp)
+		env.checkAdded(i, seen)
+	}
+	if p := &env.pods.Live()[i]; i >= env.fewestReplicas && t.String() != st.Stable.Revision {
+		p.added = true
 	}
 }
 
@@ -250,6 +269,8 @@ func (env *environment) checkReturned(i int32, seen *set) {
 	st, had := &env.live().Status, env.had[i]
 	switch env.had[i] = 0; {
 	case !st.Release.Stage.GoesUp(), had.String() != st.Canary.Revision, seen.templateAt(i) == had:
+	case seen.partition == held && !env.cfg.Hold:
+		env.restarts[i] = 0 // The step updates it again.
 	case seen.reapplied && env.exempt(reapplied):
 	case seen.unheld && env.exempt(notHeld):
 	case seen.token < st.Record.ReleaseSeq: // The step has not begun, and an earlier release has left the pod.
@@ -286,24 +307,26 @@ func (env *environment) checkDeletion(r *reconciler, i int32) {
 	if now := env.live(); now != &noRollout && now.Status.Record.Term != r.Term && (env.takedowns != r.checked.takedowns || !env.exempt(deletionInFlight)) {
 		env.Violate("W5", "former leader %s deletes %s", r.Term, podNames[i])
 	}
-	if env.takedowns++; i < r.read.replicas {
+	if env.takedowns++; i < r.read.replicas && !env.restartsStray(r, i) {
 		env.checkDowngrade(r, i)
 	}
 	switch stable := templateOf(st.Stable.Revision); {
 	case i >= r.read.replicas:
+	case env.restartsStray(r, i):
+		env.restarts[i] = 0
 	case env.isRestartOf(r, i) && (st.Release.Stage.GoesUp() || p.template != stable): // W2 and W3 apply to it.
 		env.had[i] = p.template
 	case st.Release.Stage.GoesUp() && i < r.read.partition:
 		if r.read.current != stable {
 			env.checkUpdate(r, r.read.current, i)
-		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good && !p.excess {
+		} else if env.cfg.Hold || env.cfg.Quality[p.template.core()] == good && !p.isUnasked() {
 			env.Violate("U3", "a release rolls back %s, whose version is to stay", podNames[i])
 		}
 		lacksPod := slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.UID == "" || p.Terminating })
 		env.interruptions += count(lacksPod && r.read.partition == held && r.read.current == stable) // Missing pods of the step return as stable too.
 	case st.Release.Stage.GoesUp() && env.rollout.Head() == r.at:
 		env.checkRestart(i, false)
-	case env.mayKeep(st) && !r.seesOnlyRejected() && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
+	case env.mayKeep(st) && (env.cfg.Hold || !p.added) && !r.seesOnlyRejected() && p.template != stable && r.read.template != stable && r.read.partition > 0 &&
 		(env.holdsFailure(st) || !slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == decide.RolledBackRevision })): // An earlier rollback goes on.
 		env.Violate("H1", "Weir rolls back %s although its version is to stay", podNames[i])
 	case r.read.partition == held && r.sawRevision(st.Stable.Revision):
@@ -332,7 +355,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 	}
 	switch current := r.read.current; {
 	case is.Stage.UnderWay(), st.Stable.Revision == "":
-	case r.read.replicas == 0 && current == r.read.template:
+	case r.read.replicas == 0 && current == r.read.template && env.cfg.Validating:
 		env.uncorrected[current] = scaledToZero
 	}
 	if is.Number != was.Number || is.Stage != was.Stage || is.VerifiedAt != was.VerifiedAt {
@@ -361,6 +384,7 @@ func (env *environment) checkRecorded(r *reconciler, old *v1alpha1.RolloutStatus
 		if is.Stage.GoesUp() {
 			env.rejected[templateOf(st.Canary.Revision)] = false
 		}
+		env.fewestReplicas = min(r.read.replicas, env.set.Live().replicas)
 		env.began, env.warned, env.raised = r.read.replicas, false, false
 		env.had, env.restarts = [maxReplicas]template{}, [maxReplicas]int32{}
 		env.interruptions = int32(env.set.Live().generation - r.read.generation)
@@ -405,10 +429,11 @@ func (env *environment) checkNewStable(r *reconciler, old *v1alpha1.RolloutStatu
 	switch {
 	case old.Stable.Revision == "":
 	case old.Release.Stage.GoesUp() && st.Release.Number == old.Release.Number: // checkGates has this case.
-	case r.read.replicas == 0 && r.read.template.String() == st.Stable.Revision && env.exempt(scaledToZero):
 	case r.read.generation == env.undoneIn && r.read.current.String() == st.Stable.Revision &&
 		!slices.ContainsFunc(r.pods[:r.read.replicas], func(p decide.Pod) bool { return p.Revision == old.Stable.Revision && !p.Terminating }) &&
 		env.exempt(overwritten): // All stable pods were lost meanwhile.
+	case env.escaped[templateOf(st.Stable.Revision)] == scaledToZero && !env.wasLetGo && r.hasSeenZero(old):
+		env.Violate("U6", "%s becomes stable by a scale to zero that Weir has seen", st.Stable.Revision)
 	case env.exempt(env.escaped[templateOf(st.Stable.Revision)]):
 	default:
 		env.Violate("G1", "%s becomes stable without a release", st.Stable.Revision)

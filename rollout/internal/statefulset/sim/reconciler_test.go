@@ -162,6 +162,9 @@ func (r *reconciler) observe() decide.Input {
 		},
 		Memory: r.memory, Approvals: *env.approvals.At(r.View[kindApprovals]), Verdict: r.analyze(list[:s.replicas]), Fleet: r.fleet, Health: r.health(),
 	}
+	if env.isRenamed {
+		in.Successor = name
+	}
 	if env.cfg.Versioned {
 		r.versions.Observe(&in, env.configFault)
 	}
@@ -368,7 +371,7 @@ func (r *reconciler) writeSet(e *decide.Effect) {
 	case decide.EffectLabel:
 		s.label = name
 	case decide.EffectUnlabel:
-		s.label = ""
+		s.label = e.Name
 	case decide.EffectSetRevision:
 		if s.current, s.currentBy = t, ""; env.cfg.Mutant != staysObserved {
 			s.observed = min(s.observed, s.generation-1)

@@ -48,7 +48,8 @@ func (env *environment) CheckRest() {
 	if st.Release.Stage.GoesUp() && s.template.String() != st.Canary.Revision && !isSuspended && env.unavailable(-1) < 0 {
 		env.checkQueued()
 	}
-	for i := s.replicas - 1; i >= 0 && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
+	env.checkNothingAdded()
+	for i := s.replicas - 1; i >= 0 && env.cfg.Hold && st.Release.Stage.GoesUp() && s.template.String() == st.Canary.Revision && env.pods.Live()[i].label() == s.template; i-- {
 		if s.templateAt(i) != s.template {
 			env.Violate("W3", "%s would not return with %s", podNames[i], s.template)
 		}

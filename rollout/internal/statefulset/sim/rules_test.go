@@ -139,7 +139,7 @@ func (env *environment) checkQueued() {
 			env.Violate("W1", "%s keeps %s, which no step allows", podNames[i], t)
 		}
 	}
-	if from < s.replicas && r.Status.Release.VerifiedAt != nil && env.state() == v1alpha1.ReasonWaitingForApproval && all[s.replicas-1].template != t {
+	if from < s.replicas && r.Status.Release.VerifiedAt != nil && env.state() == v1alpha1.ReasonWaitingForApproval && !slices.ContainsFunc(all, func(p pod) bool { return p.template == t }) {
 		env.Violate("U3", "the release does not get its pods of %s again", env.picture())
 	}
 }
@@ -150,7 +150,7 @@ func (env *environment) checkDowngrade(r *reconciler, i int32) {
 	h := r.rollout.Status.History
 	isRefused := r.rollout.Status.Release.Stage == v1alpha1.StageAborted && len(h) > 0 && h[0].Refused
 	isAborted := isRefused && h[0].Cause == v1alpha1.CauseUserAbort && h[0].Revision == had.String()
-	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade && !env.pods.Live()[i].excess &&
+	if gets != had && gets != r.read.template && gets.String() == r.rollout.Status.Stable.Revision && !env.mayDowngrade && !env.pods.Live()[i].isUnasked() &&
 		(!isAborted || !env.exempt(abortedEarlier)) {
 		env.Violate("U3", "%s goes from %s back to %s without a failure, an abort or a revert", podNames[i], had, gets)
 	}
@@ -183,7 +183,7 @@ func (env *environment) checkScaling() {
 		env.Violate("U5", "%s blocks the release, although the update would take no ready pod of %s down", podNames[down], env.picture())
 	}
 	i := int32(slices.IndexFunc(r.Spec.Steps, asksApproval))
-	if i != 0 || env.isPermitted(r.Status.Release.Number) || s.replicas <= s.grantedOf || r.Generation > 1 {
+	if i != 0 || !env.cfg.Hold || env.isPermitted(r.Status.Release.Number) || s.replicas <= s.grantedOf || r.Generation > 1 {
 		return
 	}
 	if s.replicas-s.partition > stepPods(r.Spec.Steps, i, s.replicas) && !env.warned {

@@ -116,6 +116,7 @@ func (s *script) act(verb, arg string) error {
 	case "evict":
 		env.evict(n)
 	case "kill": // The pod is gone at once.
+		env.had[n] = env.pods.Live()[n].template
 		*env.editPod(n) = pod{}
 	case "hang": // The pod never finishes terminating.
 		env.evict(n)
@@ -143,6 +144,11 @@ func (s *script) act(verb, arg string) error {
 	case "restore": // The Rollout is restored from a backup, without its status.
 		env.edit(func(r *v1alpha1.Rollout) { r.UID, r.Status = r.UID+"'", v1alpha1.RolloutStatus{} })
 		*env.approvals.Next(), env.saved = nil, 0
+	case "rename": // The old Rollout is deleted while the new one exists, which "create" then stands for.
+		env.isRenamed = true
+		env.deleteRollout(v1alpha1.DeletionKeepStable)
+	case "create":
+		env.createRollout()
 	case "delete":
 		env.deleteRollout(v1alpha1.DeletionPolicy(arg))
 	default:

@@ -45,6 +45,7 @@ func (env *environment) scale(n int32) {
 	s := env.editSet()
 	env.wasScaledUp = env.wasScaledUp || n > s.replicas
 	s.replicas = n
+	env.fewestReplicas = min(env.fewestReplicas, n)
 	s.generation++
 	env.interruptions++
 }
@@ -172,6 +173,7 @@ func (env *environment) moveApproval() {
 func (env *environment) deleteRollout(policy v1alpha1.DeletionPolicy) {
 	if env.live().DeletionTimestamp == nil {
 		env.Log("user deletes the Rollout with %s", policy)
+		env.noteDeletion(policy)
 		env.mayDowngrade = true // It aborts the release.
 		env.edit(func(r *v1alpha1.Rollout) {
 			r.Spec.DeletionPolicy, r.DeletionTimestamp = policy, &metav1.Time{Time: env.Now}
