@@ -80,7 +80,11 @@ func listRings(ctx context.Context, from client.Reader, namespace string) ([]v1a
 // statefulWarnings is Warnings for a StatefulSet.
 func (c *Client) statefulWarnings(ctx context.Context, rollout *v1alpha1.Rollout, s *statefulSnapshot) ([]string, error) {
 	warnings := needWarnings(droppedNeeds(s.stableTemplate(), &s.set.Spec.Template))
-	autoscalers, err := c.autoscalersOf(ctx, statefulSetKind, s.set)
+	var autoscalers []autoscalingv2.HorizontalPodAutoscaler
+	var err error
+	if rollout.Spec.OnFailure == v1alpha1.FailureHold {
+		autoscalers, err = c.autoscalersOf(ctx, statefulSetKind, s.set)
+	}
 	for i := range autoscalers {
 		warnings = append(warnings, StatefulSetAutoscalerWarning(&autoscalers[i]))
 	}
@@ -88,12 +92,12 @@ func (c *Client) statefulWarnings(ctx context.Context, rollout *v1alpha1.Rollout
 	return slices.DeleteFunc(warnings, func(w string) bool { return w == "" }), err
 }
 
-// StatefulSetAutoscalerWarning returns the warning about an autoscaler that targets a StatefulSet, or "" if
-// it keeps a fixed size.
+// StatefulSetAutoscalerWarning returns the warning about an autoscaler that targets a StatefulSet with onFailure
+// Hold, or "" if it keeps a fixed size.
 func StatefulSetAutoscalerWarning(autoscaler *autoscalingv2.HorizontalPodAutoscaler) string {
 	if replicas(autoscaler.Spec.MinReplicas) == autoscaler.Spec.MaxReplicas {
 		return ""
 	}
-	return fmt.Sprintf("HorizontalPodAutoscaler %q scales StatefulSet %q, and pods that it adds during a step get the new version, beyond the step's share: "+
+	return fmt.Sprintf("HorizontalPodAutoscaler %q scales StatefulSet %q, and with onFailure Hold, pods that it adds during a step get the new version: "+
 		"to prevent that, make spec.minReplicas and spec.maxReplicas equal during a release", autoscaler.Name, autoscaler.Spec.ScaleTargetRef.Name)
 }

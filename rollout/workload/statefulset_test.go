@@ -348,6 +348,11 @@ func TestStatefulWarnings(t *testing.T) {
 	add("fixed", "StatefulSet", 1)
 	add("other", "Deployment", 5)
 	c, _ := d.start(t)
+	if got, err := c.Warnings(t.Context(), d.rollout, d.observe(t, c, 0)); err != nil || len(got) > 0 {
+		t.Errorf("without onFailure Hold, got %q, %v", got, err)
+	}
+
+	d.rollout.Spec.OnFailure = v1alpha1.FailureHold
 	got, err := c.Warnings(t.Context(), d.rollout, d.observe(t, c, 0))
 	if err != nil || len(got) != 1 || !strings.Contains(got[0], `HorizontalPodAutoscaler "scales"`) {
 		t.Errorf("got %q, %v", got, err)

@@ -37,6 +37,11 @@ update strategies count as held, and so does the state before a template change.
     : oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0)
 {{- end }}
 
+{{/* CEL: true if the named StatefulSet belongs to a Rollout, and all its pods would return as they are after a scale to 0. */}}
+{{- define "weir.celKeepsRevision" -}}
+{{ . }}.metadata.?annotations['weir.dev/owner-kind'].orValue('') == 'Rollout' && {{ . }}.?status.?currentReplicas.orValue(0) == {{ . }}.?status.?replicas.orValue(0)
+{{- end }}
+
 {{/* The denial message for scaling a held StatefulSet to 0. */}}
 {{- define "weir.scaleToZeroMessage" -}}
 spec.replicas may not become 0 while the pods do not have the template of the StatefulSet, since it would forget theirs and later start all pods with the new one at once: put the old template back first, or set the label weir.dev/rollout to off

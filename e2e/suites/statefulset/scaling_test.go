@@ -1,6 +1,7 @@
 package statefulset
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -100,6 +101,26 @@ func TestPushAtZero(t *testing.T) {
 	if created := s.Created(); !framework.PausedMode() && (slices.Contains(created, "shop-0 v2") || slices.Contains(created, "shop-1 v2")) {
 		framework.Unsafe(t, "pods beyond the step have started with v2: %v", created)
 	}
+}
+
+// TestZeroAfterRollback lets an autoscaler remove all pods while the template is one that has failed.
+func TestZeroAfterRollback(t *testing.T) {
+	t.Parallel()
+	if framework.PausedMode() {
+		return // The cluster refuses that, which the suite admission checks.
+	}
+	s := midRelease(t)
+	s.Abort()
+	s.ExpectCreated("shop-1 v1")
+
+	s.Eventually("the scale to zero to be admitted", func(ctx context.Context) error {
+		_, _, err := s.Kubectl(ctx, framework.Carol, "", "--namespace", s.Namespace, "scale", "statefulset/shop", "--replicas=0")
+		return err
+	})
+	s.AwaitPods()
+	scaleTo(s, 2)
+	s.AwaitPods("v1", "v1")
+	s.ExpectCreated("shop-0 v1", "shop-1 v1")
 }
 
 // TestRenameWithHold renames the Rollout at an approval. The updated pod must neither go back, nor get company.

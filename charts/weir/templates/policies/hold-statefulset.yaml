@@ -95,7 +95,8 @@ spec:
   matchConditions:
     - name: changes-held-revision
       expression: >-
-        !(oldObject.?status.?currentRevision.orValue('') in ['', object.?status.?currentRevision.orValue('')])
+        oldObject.?status.?currentRevision.orValue('') != object.?status.?currentRevision.orValue('')
+        && oldObject.?status.?currentRevision.orValue('') != ''
         && oldObject.spec.updateStrategy.?rollingUpdate.?partition.orValue(0) >= (object.?status.?replicas.orValue(0) == 0 ? 1 : {{ $held }})
         && oldObject.metadata.?annotations['weir.dev/owner-kind'].orValue('') == 'Rollout'
         && oldObject.metadata.?labels['weir.dev/rollout'].orValue('off') != 'off'
@@ -166,7 +167,8 @@ spec:
 {{- end }}
 ---
 # A StatefulSet that scales to 0 forgets its old template and later starts all pods with the new
-# one. If the new template is broken, all of their data is unavailable at once.
+# one. If the new template is broken, all of their data is unavailable at once. Where
+# weir-keep-revision applies, it may scale to 0 while all its pods have the current revision.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -183,6 +185,9 @@ spec:
         object.spec.?replicas.orValue(1) != 0 || oldObject.spec.?replicas.orValue(1) == 0
         || object.spec.template == oldObject.spec.template
         && oldObject.?status.?currentRevision.orValue('') == oldObject.?status.?updateRevision.orValue('')
+        {{- if include "weir.mutatingAPIVersion" . }}
+        || {{ include "weir.celKeepsRevision" "oldObject" }}
+        {{- end }}
       reason: Forbidden # Not Invalid, which makes cass-operator re-create the StatefulSet.
       message: {{ include "weir.scaleToZeroMessage" . | quote }}
     {{- if include "weir.cassandra" . }}
@@ -218,6 +223,9 @@ spec:
         params.metadata.uid != oldObject.metadata.uid
         || object.?spec.?replicas.orValue(0) != 0 || oldObject.?spec.?replicas.orValue(0) == 0
         || params.?status.?currentRevision.orValue('') == params.?status.?updateRevision.orValue('')
+        {{- if include "weir.mutatingAPIVersion" . }}
+        || {{ include "weir.celKeepsRevision" "params" }}
+        {{- end }}
       reason: Forbidden
       message: {{ include "weir.scaleToZeroMessage" . | quote }}
     {{- if include "weir.cassandra" . }}

@@ -117,7 +117,8 @@ func (c *consumerIndex) lacksService(r *v1alpha1.Rollout) bool {
 // check warns if r's canary may get no work, or if an autoscaler may disturb its releases.
 func (c *consumerIndex) check(r *v1alpha1.Rollout, warn warnFunc) {
 	spec := &r.Spec
-	if text, ok := find(c.autoscalers[spec.WorkloadRef.Name], r.Namespace, func(text string) bool { return text != "" }); ok && spec.IsStatefulSet() {
+	keepsAddedPods := spec.IsStatefulSet() && spec.OnFailure == v1alpha1.FailureHold
+	if text, ok := find(c.autoscalers[spec.WorkloadRef.Name], r.Namespace, func(text string) bool { return text != "" }); ok && keepsAddedPods {
 		warn("spec.workloadRef", "%s", text)
 	}
 	unrouted := spec.Traffic == nil && spec.WorkloadRef.Kind == v1alpha1.KindDeployment

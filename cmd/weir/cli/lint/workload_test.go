@@ -20,6 +20,7 @@ func TestWorkloadProblems(t *testing.T) {
 		return object("autoscaling/v2", "HorizontalPodAutoscaler", namespace, "maxReplicas: 5, scaleTargetRef: {apiVersion: apps/v1, kind: "+kind+", name: db}")
 	}
 	const set, replace, route = "StatefulSet", "capacity: {type: Replace}, ", "traffic: {routeRefs: [{kind: HTTPRoute, name: db}]}"
+	holding := release(set, "onFailure: Hold", "")
 	signal := object("weir.dev/v1alpha1", "AnalysisTemplate", "shop", "metrics: [{name: errors, type: Ratio, ratio: {signal: RequestErrors}}]")
 	template := func(spec string) string { return object("weir.dev/v1alpha1", "AnalysisTemplate", "shop", spec) }
 	calls := template("metrics: [{name: calls, type: Neighbors, neighbors: {signal: Calls}}]")
@@ -43,13 +44,14 @@ func TestWorkloadProblems(t *testing.T) {
 		"History":           {release(set, "", "revisionHistoryLimit: 0"), "revisionHistoryLimit"},
 		"Ring":              {plain + ring("shop", "db"), "CassandraRollout"},
 		"OtherRings":        {plain + ring("shop", "ring") + ring("bank", "db"), ""},
-		"Autoscaler":        {plain + autoscaler("shop", set), "HorizontalPodAutoscaler"},
-		"OtherAutoscalers":  {plain + autoscaler("shop", "Deployment") + autoscaler("bank", set), ""},
+		"Autoscaler":        {holding + autoscaler("shop", set), "HorizontalPodAutoscaler"},
+		"AutoscalerIsSafe":  {plain + autoscaler("shop", set), ""},
+		"OtherAutoscalers":  {holding + autoscaler("shop", "Deployment") + autoscaler("bank", set), ""},
 		"OldAutoscaler":     {release("Deployment", "", "") + strings.Replace(autoscaler("shop", "Rollout"), "apps/v1", "argoproj.io/v1alpha1", 1), "targets Argo Rollout db"},
 		"OldElsewhere":      {release("Deployment", "", "") + strings.Replace(autoscaler("bank", "Rollout"), "apps/v1", "argoproj.io/v1alpha1", 1), ""},
 		"Cycle":             {after("a", "b") + after("b", "c") + after("c", "a"), "Rollout a waits for this one in turn"},
 		"NoCycle":           {after("a", "b") + after("b", "a, clusterRef: {name: us}"), ""},
-		"FixedSize":         {plain + strings.Replace(autoscaler("shop", set), "5", "1", 1), ""},
+		"FixedSize":         {holding + strings.Replace(autoscaler("shop", set), "5", "1", 1), ""},
 		"Signal":            {release(set, "analysis: {templateRefs: [{name: db}]}", "") + signal, "cannot tell the versions of a StatefulSet apart"},
 		"Calls":             {release(set, "analysis: {templateRefs: [{name: db}]}", "") + calls, ""},
 		"CallsOfARing":      {strings.Replace(ring("shop", "db"), "spec: {", "spec: {analysis: {templateRefs: [{name: db}]}, ", 1) + calls, "type Neighbors"},

@@ -118,7 +118,7 @@ func (c *sync) writeStatus(read setStatus) bool {
 		}
 	}
 	if n := c.set.replicas; st.pods == n && st.ready == n && st.updated == n {
-		if st.current, by = st.update, completed; n == 0 {
+		if st.current, by = st.update, completed; n == 0 && (env.cfg.Validating || c.set.label != name) {
 			by = scaledToZero
 		}
 	}

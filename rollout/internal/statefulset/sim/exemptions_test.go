@@ -12,7 +12,7 @@ const (
 	addedUnderHold = "a scale-up adds updated pods, because onFailure is Hold"
 
 	// W1, W3, W4: a pod below the partition gets status.currentRevision, which Weir has not corrected yet.
-	// G1: at zero replicas, it cannot. Only that case may outlast a rollback; see currentExemption.
+	// Without mutating policies, it cannot at zero replicas, and rolls the pods back; see currentExemption.
 	scaledToZero = "currentRevision: the StatefulSet was scaled to zero"
 	completed    = "currentRevision: all pods were updated"
 	overwritten  = "currentRevision: the controller has overwritten it"
@@ -24,9 +24,9 @@ const (
 	// W2: Kubernetes has no transaction that spans two pods.
 	lateFailure = "another pod fails between the check and the deletion"
 
-	// W3: the validating policy cannot keep the partition, and a push has to raise it.
+	// W3, with onFailure Hold: the validating policy cannot keep the partition, and a push has to raise it.
 	reapplied = "a manifest has raised the partition"
-	// W3: a partition cannot keep an updated pod below a stable one.
+	// W3, with onFailure Hold: a partition cannot keep an updated pod below a stable one.
 	outOfOrder = "the update was stopped above a pod that it had reached"
 
 	// W4: the status and the StatefulSet are two objects, and the controller reads a cache.
@@ -57,15 +57,15 @@ const (
 // limits are in schedules per million.
 var limits = simtest.Limits{
 	notHeld:          180_000,
-	addedInUpdate:    60_000,
-	addedUnderHold:   50_000,
-	scaledToZero:     75_000,
+	addedInUpdate:    8_000,
+	addedUnderHold:   20_000,
+	scaledToZero:     20_000,
 	completed:        85_000,
-	overwritten:      2_000,
+	overwritten:      1_000,
 	lateStatus:       100,
 	pinned:           600,
 	lateFailure:      3_600,
-	reapplied:        22_000,
+	reapplied:        12_000,
 	outOfOrder:       400,
 	holdInFlight:     30_000,
 	correctionUnseen: 100,

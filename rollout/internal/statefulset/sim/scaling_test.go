@@ -24,7 +24,7 @@ func (env *environment) restartsStray(r *reconciler, i int32) bool {
 	isStray := r.pods[i].Revision == canary && slices.ContainsFunc(r.pods[i:r.read.replicas], func(p decide.Pod) bool { return p.Revision != canary })
 	at := r.rollout.Status.Release.RestartAt
 	isOld := at != nil && r.pods[i].Created.Before(at.Time)
-	return isStray && isOld && !env.cfg.Hold && env.exempt(strayRestarted)
+	return isStray && isOld && r.rollout.Status.Release.Stage.GoesUp() && !env.cfg.Hold && env.exempt(strayRestarted)
 }
 
 // isRolledBackAsAdded reports whether Weir has deleted a pod that a scale-up has given the version.
@@ -43,7 +43,8 @@ func (env *environment) checkAdded(i int32, seen *set) {
 	isAtGates := release.Stage == v1alpha1.StageProgressing && release.VerifiedAt != nil && seen.partition == env.set.Live().partition
 
 	switch {
-	case seen.partition == 0: // All users had the version already.
+	case release.Stage.GoesUp() && seen.replicas-seen.partition <= allowedPods(env.live(), seen.replicas):
+	case seen.partition == 0: // All users had the version already. checkNothingAdded has the rest.
 	case env.cfg.Hold && env.exempt(addedUnderHold):
 	case !isAtGates && env.exempt(addedInUpdate):
 	default:
