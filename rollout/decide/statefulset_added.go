@@ -22,10 +22,19 @@ func (ss *statefulSet) mayHoldAgain(span int32) bool {
 
 // isAboutToBeReplaced reports whether Weir is going to delete an updated pod, which must return as it is.
 func (ss *statefulSet) isAboutToBeReplaced(p *Pod) bool {
-	isOld := func(p *Pod) bool { return NeedsRestart(ss.st, p.Created, p.Started) }
-	isStableNext := ss.set.has(func(p *Pod) bool { return p.is(ss.st.Stable.Revision) && isOld(p) })
+	if p.Name == ss.canary.orEmpty().Injected.Pod {
+		return true
+	}
+
 	isRestarting := ss.st.Release.RestartAt != nil && !ss.st.Record.RestartDeferred && !isRepairing(ss.st)
-	return isRestarting && isOld(p) && !isStableNext || p.Name == ss.canary.orEmpty().Injected.Pod
+	if !isRestarting || !NeedsRestart(ss.st, p.Created, p.Started) {
+		return false
+	}
+
+	isNext := func(other *Pod) bool {
+		return other.is(ss.st.Stable.Revision) && NeedsRestart(ss.st, other.Created, other.Started)
+	}
+	return !ss.set.has(isNext) // The stable pods go first.
 }
 
 // followUpdate raises the partition once the step's pods exist, and lowers it while one of them is replaced. It reports
