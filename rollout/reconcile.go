@@ -201,8 +201,11 @@ func (r *Reconciler) reconcileOnce(ctx context.Context, name types.NamespacedNam
 func (r *Reconciler) apply(ctx context.Context, o *observation, d decide.Decision) (decide.Decision, error) {
 	before := o.rollout.Status
 	recordErr := r.record(ctx, o, d)
-	if recordErr != nil && (round.IsRace(recordErr) || !o.keepUnrecorded(&d)) {
+	if round.IsRace(recordErr) {
 		return d, recordErr
+	}
+	if recordErr != nil && !o.keepUnrecorded(&d) {
+		return d, errors.Join(recordErr, r.lowerUnrecorded(ctx, o, &d))
 	}
 	r.updateFleet(o)
 	o.memory.Memory = o.memory.After(&o.input, &d)

@@ -144,6 +144,28 @@ func (r *refusing) checkRollback(isOwn bool) {
 	}
 }
 
+// TestLostCanaryWithoutStatus checks that requests leave a canary without a Service while the status cannot be written.
+func TestLostCanaryWithoutStatus(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRefusing(t, setups()["SurgeRoute"])
+		before := r.weights()
+		r.refused = "update status of Rollout"
+		r.loseCanaryService()
+
+		if r.run(time.Minute); maps.Equal(r.weights(), before) {
+			t.Errorf("the route still has the weights %v, with error %v", before, r.err)
+		}
+	})
+}
+
+func (r *refusing) loseCanaryService() {
+	for _, service := range stored[*corev1.Service](r.cluster) {
+		if strings.HasSuffix(service.Name, "-canary") {
+			r.remove(service)
+		}
+	}
+}
+
 // sideReads are live reads that a step needs, but a rollback does not.
 func sideReads() []string {
 	return []string{"list Pod", "list Service", "list EndpointSlice", "list Approval", "list Job", "get PersistentVolumeClaim", "list Deployment"}

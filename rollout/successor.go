@@ -9,7 +9,7 @@ import (
 	"github.com/weir-dev/weir/apis/v1alpha1"
 )
 
-// To rename a Rollout, tools create the new one and then delete the old one. The workload passes from one to the other
+// To rename a Rollout, users create the new one and then delete the old one. The workload passes from one to the other
 // in a single write, so that no version rolls out in between.
 
 // nextRollout returns the name of a Rollout of a workload that is not being deleted, or "".

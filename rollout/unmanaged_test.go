@@ -52,7 +52,7 @@ func TestDeploymentWithUsersLabel(t *testing.T) {
 		"RolloutMayFollow":     {change: young, paused: true, labeled: true},
 		"RestoredFromBackup":   {others: objects{ring}, change: func(d *appsv1.Deployment) { young(d); d.Generation = 1 }, paused: true, labeled: true},
 		"Managed":              {others: objects{ring, rolloutOfReaper("web")}, paused: true, labeled: true},
-		"RolloutIsRenamed":     {others: objects{ring, rolloutOfReaper("next")}},
+		"RolloutIsRenamed":     {others: objects{ring, rolloutOfReaper("next")}, paused: true, labeled: true},
 		"RolloutIsDeleted":     {deleted: true},
 		"LabeledByWeir":        {others: objects{ring}, change: func(d *appsv1.Deployment) { d.ManagedFields = labeledBy("weir") }},
 		"RolledBack":           {others: objects{ring}, change: pausedBy(v1alpha1.PausedByRollback), paused: true},

@@ -1,6 +1,7 @@
 package rollout
 
 import (
+	"context"
 	"slices"
 
 	"github.com/weir-dev/weir/apis/v1alpha1"
@@ -52,4 +53,14 @@ func (o *observation) keepUnrecorded(d *decide.Decision) bool {
 	o.setStored(next.applyTo(o.stored))
 	d.Effects = slices.DeleteFunc(slices.Clone(d.Effects), func(e decide.Effect) bool { return e.Raise })
 	return true
+}
+
+// lowerUnrecorded takes the weight from a canary that cannot serve, although the interruption of its step cannot be recorded.
+func (r *Reconciler) lowerUnrecorded(ctx context.Context, o *observation, d *decide.Decision) error {
+	if d.Status == nil || !d.Status.Record.Lowered {
+		return nil
+	}
+
+	needsRecord := func(e decide.Effect) bool { return e.Kind != decide.EffectSetWeight || e.Raise }
+	return r.act(ctx, o, slices.DeleteFunc(slices.Clone(d.Effects), needsRecord))
 }

@@ -215,9 +215,10 @@ type RolloutSpec struct {
 
 	// deletionPolicy controls what happens if the Rollout is deleted while the workload's
 	// template is not the stable one, and no other Rollout takes the workload over. KeepStable
-	// keeps a version paused that waits for a person or for its turn. Otherwise it restores the
-	// stable template if the new version was rolled back or has already run in a pod, and a
-	// version that was never tried gets an ordinary rolling update. KeepPaused always leaves the
+	// leaves the workload paused, for later pushes too, if the version waits for a person, its
+	// turn or its first pod. Otherwise it restores the stable template if the new version was
+	// rolled back or has already run in a pod, and a version that arrives with the deletion
+	// gets an ordinary rolling update. KeepPaused always leaves the
 	// workload paused with the new template. Release starts an ordinary rolling update. A
 	// workload that someone else paused stays paused. Defaults to KeepStable.
 	// +optional

@@ -32,11 +32,29 @@ func (o *observation) isToldToWait() bool {
 		return false
 	case st.Release.Cause == v1alpha1.CauseSuperseded && o.stage == v1alpha1.StageRollingBack:
 		// It waits for the version before it to go, unless one sync has brought both the push and the deletion.
-		return st.Release.Deadline != nil && o.in.Rollout.DeletionTimestamp.After(st.Release.Deadline.Add(syncSpan-o.timeout))
+		return st.Release.Deadline != nil && o.in.Rollout.DeletionTimestamp.After(st.Release.Deadline.Add(oneSync-o.timeout))
 	default:
 		return slices.Contains([]WaitReason{
 			WaitApproval, WaitTimedOut, WaitPaused, WaitProblem, WaitRejected, WaitFrozen, WaitPredecessor, WaitQueued, WaitScaledToZero,
 		}, WaitReason(st.Wait.Reason))
+	}
+}
+
+// oneSync is how far apart a push and a deletion may be if they come together.
+const oneSync = 2 * syncSpan
+
+// isTemplateWithheld reports whether the template was waiting when the Rollout was deleted: at a gate, or for its first pod.
+func (o *observation) isTemplateWithheld() bool {
+	revision, start := o.in.Target.Revision, o.st.Release.StartTime
+	switch {
+	case !o.deleting, !o.hasOtherTemplate():
+		return false
+	case revision == o.st.Record.Withheld:
+		return true
+	case revision != o.st.Canary.Revision, start == nil, o.hasFailed(), !o.mayHold():
+		return false
+	default:
+		return o.in.Rollout.DeletionTimestamp.After(start.Add(oneSync))
 	}
 }
 
@@ -52,8 +70,7 @@ func (o *observation) nextRollout() string {
 // deletionPolicy returns the policy that applies to the workload's template.
 func (o *observation) deletionPolicy() v1alpha1.DeletionPolicy {
 	written := o.in.Rollout.Spec.DeletionPolicy
-	isWithheld := o.st.Record.Withheld != "" && o.st.Record.Withheld == o.in.Target.Revision
-	if o.nextRollout() != "" || isWithheld && written != v1alpha1.DeletionRelease {
+	if o.nextRollout() != "" || o.isTemplateWithheld() && written != v1alpha1.DeletionRelease {
 		return v1alpha1.DeletionKeepPaused
 	}
 	return written
@@ -98,8 +115,12 @@ func (d *decider) unlabel() {
 	}
 	d.do(e)
 
-	isLeftWaiting := e.Name == "" && d.held && e.Revision != d.st.Stable.Revision
-	if isLeftWaiting && !d.in.Memory.isFailing(e) {
+	switch {
+	case d.in.Memory.isFailing(e): // The first attempt has sent the event.
+	case e.Name != "":
+		d.edit()
+		d.workloadEvent(EventNormal, "TakenOver", "LetGo", fmt.Sprintf("Rollout %s is deleted, and Rollout %s takes over", d.in.Rollout.Name, e.Name))
+	case d.held && e.Revision != d.st.Stable.Revision:
 		d.edit()
 		d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf(
 			"Rollout %s is deleted, and the newest template stays paused until another Rollout releases it: %s rolls it out without gates",
@@ -119,9 +140,13 @@ func (o *observation) resumeCommand() string {
 // applyDeletionPolicy applies the deletion policy, and reports whether that is done.
 func (d *decider) applyDeletionPolicy() bool {
 	t, stable, policy := &d.in.Target, d.st.Stable.Revision, d.deletionPolicy()
+	keepsFailedPods := d.keepsServing && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold
 	switch {
-	case d.nextRollout() != "", !d.isHeldByWeir() || t.Revision != stable && policy == v1alpha1.DeletionKeepPaused,
-		d.keepsServing && d.in.Rollout.Spec.OnFailure == v1alpha1.FailureHold && policy != v1alpha1.DeletionRelease:
+	case d.nextRollout() != "", !d.isHeldByWeir():
+		return true
+	case t.Revision != stable && policy == v1alpha1.DeletionKeepPaused:
+		return true
+	case keepsFailedPods && policy != v1alpha1.DeletionRelease:
 		return true
 	case !d.hasFailed() || t.Revision == stable || d.stable == nil || policy == v1alpha1.DeletionRelease:
 		if t.Revision != stable && !d.awaitConfig() {

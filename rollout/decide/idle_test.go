@@ -39,6 +39,7 @@ func TestHoldsInSpiteOfProblems(t *testing.T) {
 				in.Target.Label, in.Target.Paused, in.Target.PausedBy, in.Target.Revision = "web", true, v1alpha1.PausedByWeir, "wb"
 				in.Sets[0].Available = 0
 			},
+			want: []EffectKind{EffectAddFinalizer},
 		},
 	}
 	for name, tc := range cases {

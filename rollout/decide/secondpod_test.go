@@ -56,7 +56,7 @@ func onlyUpdatedPodFails() Input {
 		spec.WorkloadRef.Kind, spec.Analysis, spec.Steps = v1alpha1.KindStatefulSet, &v1alpha1.Analysis{}, []v1alpha1.Step{{Weight: percent(50)}}
 		in.Provider, st.Traffic.Provider, in.Route, in.Backends = v1alpha1.ProviderKubernetes, v1alpha1.ProviderKubernetes, nil, nil
 		in.Target.Replicas, in.Target.MaxUnavailable, st.Record.Replicas, st.Record.DesiredWeight = 2, 1, 2, 5000
-		in.StatefulSet = StatefulSet{Partition: 1, CurrentRevision: "s1", Token: 8, Pods: []Pod{
+		in.StatefulSet = StatefulSet{Partition: v1alpha1.HeldPartition, CurrentRevision: "s1", Token: 8, Pods: []Pod{
 			{Name: "web-0", UID: "p0", Revision: "s1", Ready: true, Available: true},
 			{Name: "web-1", UID: "p1", Revision: "wc", Ready: true, Available: true},
 		}}

@@ -83,7 +83,7 @@ func awaitManaged(f *framework.Fixture) {
 	}))
 }
 
-// replace creates a Rollout with another name first, as Helm and pruning syncs do.
+// replace creates a Rollout with another name first, as Helm does.
 func replace(f *framework.Fixture, old, next *v1alpha1.Rollout) {
 	f.T.Helper()
 	if next.Name != old.Name {
