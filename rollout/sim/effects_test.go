@@ -341,7 +341,7 @@ func (env *environment) performTarget(e *decide.Effect, on *basis) {
 		}
 	case decide.EffectUnlabel:
 		t.labelled = e.Name != ""
-		env.removal.isLeftWaiting = env.status().Record.Withheld != ""
+		env.removal.isLeftWaiting = env.status().Record.Withheld != "" || env.removal.hadBegun
 		if !t.paused {
 			t.mark = unmarked
 		}

@@ -29,6 +29,8 @@ type removal struct {
 	changesAtDeletion int
 	// isLeftWaiting is true if the last Rollout has left a version held that was waiting.
 	isLeftWaiting bool
+	// hadBegun is true if a release had begun well before the deletion, so that its version did not arrive with it.
+	hadBegun bool
 }
 
 // removalConfig returns the configuration of a random schedule with such users.
@@ -221,6 +223,7 @@ func (env *environment) noteDeletion() {
 	st := &ro.Status
 	env.removal.isRenamed = env.Seed%3 == 2 && t.uid != 0
 	env.removal.withheld = 0
+	env.removal.hadBegun = st.Release.StartTime != nil && env.Now.Sub(st.Release.StartTime.Time) > 5*time.Second
 
 	waiting := cmp.Or(st.Next.Revision, st.Release.QueuedRevision)
 	if waiting == "" && st.Wait.Reason == v1alpha1.WaitApproval {
