@@ -119,7 +119,7 @@ func (d *decider) unlabel() {
 	case d.in.Memory.isFailing(e): // The first attempt has sent the event.
 	case e.Name != "":
 		d.edit()
-		d.workloadEvent(EventNormal, "TakenOver", "LetGo", fmt.Sprintf("Rollout %s is deleted, and Rollout %s takes over", d.in.Rollout.Name, e.Name))
+		d.workloadEvent(EventNormal, "TakenOver", "TakeOver", fmt.Sprintf("Rollout %s is deleted, and Rollout %s takes over", d.in.Rollout.Name, e.Name))
 	case d.held && e.Revision != d.st.Stable.Revision:
 		d.edit()
 		d.workloadEvent(EventWarning, "NotReleased", "LetGo", fmt.Sprintf(
