@@ -13,7 +13,7 @@ import (
 	"github.com/weir-dev/weir/e2e/framework"
 )
 
-// TestScaleDuringStep scales to one pod and back, and then beyond the step.
+// TestScaleDuringStep scales to one pod and back, and then adds a pod.
 func TestScaleDuringStep(t *testing.T) {
 	t.Parallel()
 	s := midRelease(t)
@@ -21,7 +21,7 @@ func TestScaleDuringStep(t *testing.T) {
 		s.MustKubectl(framework.Carol, "", "scale", "statefulset/shop", "--replicas", replicas)
 	}
 	scale("1")
-	s.AwaitPartition(v1alpha1.HeldPartition)
+	awaitScaleUp(s)
 	s.AwaitPods("v1")
 	expectText(t, weir(s, 0, "why"), "2 replicas")
 	scale("3")
@@ -44,6 +44,11 @@ func scaleTo(s *framework.StatefulSet, replicas int32) {
 func awaitApproval(s *framework.StatefulSet) {
 	s.T.Helper()
 	s.Await("the approval request", framework.InState(v1alpha1.ReasonWaitingForApproval))
+}
+
+func awaitScaleUp(s *framework.StatefulSet) {
+	s.T.Helper()
+	s.Await("the wait for a scale-up", func(r *v1alpha1.Rollout) bool { return r.Status.Wait.Reason == v1alpha1.WaitScaledToZero })
 }
 
 // TestScaleUpAtApproval adds pods, and evicts the updated one, while an approval is open.
@@ -77,10 +82,8 @@ func TestScaleUpOfOnlyPod(t *testing.T) {
 	awaitApproval(s)
 
 	scaleTo(s, 3)
-	s.Await("one updated pod beside two stable ones", func(r *v1alpha1.Rollout) bool {
-		isSettled := r.Status.Canary.Replicas == 1 && r.Status.Stable.AvailableReplicas == 2
-		return isSettled && framework.State(r) == v1alpha1.ReasonWaitingForApproval
-	})
+	s.AwaitVersions("v1", "v1", "v2")
+	awaitApproval(s)
 }
 
 // TestPushAtZero pushes while an autoscaler has removed all pods.
@@ -90,10 +93,11 @@ func TestPushAtZero(t *testing.T) {
 	s.Start(withApproval())
 	scaleTo(s, 0)
 	s.AwaitPods()
+	s.Record() // The scale to zero has taken all pods down at once.
 
 	s.Push("v2", nil)
-	s.Await("the wait for a scale-up", func(r *v1alpha1.Rollout) bool { return r.Status.Wait.Reason == v1alpha1.WaitScaledToZero })
-	weir(s, 0, "why")
+	awaitScaleUp(s)
+	expectText(t, weir(s, 0, "why"), "scaled up from zero")
 
 	scaleTo(s, 3)
 	awaitApproval(s)
@@ -118,6 +122,7 @@ func TestZeroAfterRollback(t *testing.T) {
 		return err
 	})
 	s.AwaitPods()
+	s.Record() // The scale to zero has taken all pods down at once.
 	scaleTo(s, 2)
 	s.AwaitPods("v1", "v1")
 	s.ExpectCreated("shop-0 v1", "shop-1 v1")
