@@ -75,7 +75,7 @@ func TestKeptChecksum(t *testing.T) {
 
 		s.replacePods()
 		s.AwaitVersions("old", "old")
-		if r := s.Await("the rollback", framework.RolledBack(1)); isDegraded(r) || framework.Mentions("not restored")(r) {
+		if r := s.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack)); isDegraded(r) || framework.Mentions("not restored")(r) {
 			s.T.Errorf("nothing is lost, but %s", framework.Describe(r))
 		}
 
@@ -112,7 +112,7 @@ func TestKeptHashedName(t *testing.T) {
 
 		s.replacePods()
 		s.AwaitVersions("old", "old")
-		if r := s.Await("the rollback", framework.RolledBack(1)); isDegraded(r) {
+		if r := s.Await("the rollback", framework.InState(v1alpha1.ReasonRolledBack)); isDegraded(r) {
 			s.T.Errorf("nothing is lost, but %s", framework.Describe(r))
 		}
 	})

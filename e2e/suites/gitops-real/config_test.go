@@ -3,6 +3,7 @@ package gitopsreal
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -16,7 +17,7 @@ import (
 // configuredShop is the format of a kustomization.yaml that gives the shop its settings from a ConfigMap. Either its
 // name has a hash, or the pod template has a checksum, as in most Helm charts.
 const configuredShop = `
-resources: [shop.yaml, rollout.yaml]
+resources: [shop.yaml]
 configMapGenerator:
   - {name: shop, namespace: %[1]s, literals: [VERSION=%[2]s, ERROR_RATE=%[3]s], options: {disableNameSuffixHash: %[4]t}}
 patches:
@@ -26,13 +27,20 @@ patches:
       - {op: add, path: /spec/template/spec/containers/0/envFrom, value: [{configMapRef: {name: shop}}]}
 `
 
+// writeConfig renders the shop itself, because Argo CD would need the program kustomize.
 func (r *repository) writeConfig(hasChecksum bool, version, errorRate string) {
+	r.T.Helper()
+
 	text := fmt.Sprintf(configuredShop, r.Namespace, version, errorRate, hasChecksum)
 	if hasChecksum {
 		text += "      - {op: add, path: /spec/template/metadata/annotations/checksum~1config, value: " + version + "}\n"
 	}
 
-	r.write("deploy/kustomization.yaml", text)
+	manifests, err := r.Manifests("v1", true)
+	r.Must(err)
+	r.write("source/shop.yaml", manifests)
+	r.write("source/kustomization.yaml", text)
+	r.write("deploy/shop.yaml", kubectl(r.T, "", "kustomize", filepath.Join(r.dir, "source")))
 }
 
 // TestConfig commits a bad setting as the very first push, under load. The tool overwrites or prunes the stable
@@ -40,7 +48,10 @@ func (r *repository) writeConfig(hasChecksum bool, version, errorRate string) {
 func TestConfig(t *testing.T) {
 	t.Parallel()
 
-	for name, deploy := range map[string]recipe{"application": application, "kustomization": kustomization} {
+	for name, deploy := range map[string]func(*repository){
+		"application":   func(r *repository) { r.deployWithArgoCD(r.application()) },
+		"kustomization": func(r *repository) { r.deployWithFlux(r.kustomization()) },
+	} {
 		for style, hasChecksum := range map[string]bool{"checksum": true, "pruned": false} {
 			t.Run(name+"-"+style, func(t *testing.T) {
 				t.Parallel()
@@ -48,8 +59,9 @@ func TestConfig(t *testing.T) {
 				r := newRepository(t, name+"-"+style)
 				r.ErrorAnalysis()
 				r.writeConfig(hasChecksum, "good", "0")
-				tool := deploy(r, approvedSteps+"analysis: {templateRefs: [{name: errors}]}\n")
-				r.awaitInstalled(tool)
+				r.writeRollout(approvedSteps + "analysis: {templateRefs: [{name: errors}]}\n")
+				deploy(r)
+				r.awaitFirstVersion()
 				first := r.AllPods()
 				r.LoadGateway(framework.GatewayRate)
 
@@ -57,7 +69,6 @@ func TestConfig(t *testing.T) {
 				r.writeConfig(hasChecksum, "bad", "1")
 				r.commit()
 				stable := r.Await("the rollback", framework.RolledBack(1)).Status.Stable.Revision
-				tool.rolledBack()
 				if !hasChecksum {
 					r.AwaitGone(&corev1.ConfigMap{ObjectMeta: r.Meta(first[0].Spec.Containers[0].EnvFrom[0].ConfigMapRef.Name)})
 				}
@@ -69,7 +80,6 @@ func TestConfig(t *testing.T) {
 
 				r.revert()
 				r.Await("the stable version", framework.InState(v1alpha1.ReasonStable))
-				tool.stable()
 				r.NoneFailed("bad")
 				t.Logf("%d requests", r.Log(framework.ViaGateway).All().Total())
 			})
