@@ -158,19 +158,18 @@ func (rs replacingSets) discard(scope discardScope) bool {
 	return rs.await(WaitRemoval, "the canary's ReplicaSet to be deleted")
 }
 
-// isAbandoned reports whether a lost Rollout has left s attached during its steps. If s runs alone or may
-// roll out, a user may have resumed the Deployment since. A copy of the lock shows that the steps had passed.
+// isAbandoned reports whether a lost Rollout has left s attached during its steps. If the Deployment is not
+// held, a user may have resumed it since. A copy of the lock shows that the steps had passed.
 func (rs replicaSets) isAbandoned(s *podGroup) bool {
 	promoted := rs.stage == v1alpha1.StageAdopting || s.Vetoed || s.Hash == rs.st.Stable.Revision
-	hasTemplate := s.Revision == rs.in.Target.Revision
 
 	switch {
 	case !s.Attached, promoted:
 		return false
-	case rs.sole == s: // A scale-down can leave it alone too, and the template is then still held.
-		return hasTemplate && rs.in.Target.isHeld() && len(rs.groups) > 1
+	case rs.sole == s: // Scaling can leave it alone too, and the workload is then still held.
+		return rs.in.Target.isHeld() && len(rs.groups) > 1
 	default:
-		return !rs.mayRoll || !hasTemplate
+		return !rs.mayRoll || s.Revision != rs.in.Target.Revision
 	}
 }
 

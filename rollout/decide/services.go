@@ -241,6 +241,9 @@ func (o *observation) remaining() string {
 	if !o.deleting || !o.held || !o.runsOnly(stable) {
 		return t.Revision
 	}
+	if o.nextRollout() != "" {
+		return t.Revision // Unpinning forgets what users wrote, and the next Rollout may promote that version.
+	}
 	// Keep in sync with applyDeletionPolicy.
 	if o.pausedByOthers || policy == v1alpha1.DeletionKeepPaused || o.hasFailed() && policy != v1alpha1.DeletionRelease {
 		return stable
