@@ -395,8 +395,10 @@ func (d *decider) adoptWhenFull() {
 		d.awaitOwnTemplate()
 	case !d.observed, d.unfinished != "":
 		d.await(WaitWorkload, cmp.Or(d.unfinished, awaitsObservation))
-	case d.ensureFenced() && d.ensure(goal{followed: d.beforeAdoption()}):
-		d.enterAtFullWeight(v1alpha1.StageAdopting)
+	default:
+		if d.ensureFenced() && d.ensure(goal{followed: d.beforeAdoption()}) {
+			d.enterAtFullWeight(v1alpha1.StageAdopting)
+		}
 	}
 }
 
