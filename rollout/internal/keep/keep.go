@@ -277,7 +277,7 @@ func isReplaced(revision v1alpha1.KeptRevision) bool {
 func (s *syncer) report(ctx context.Context, stable v1alpha1.KeptRevision, exposed exposure) {
 	var l loss
 	s.lostConfigMaps(&l, stable)
-	s.state.Err = cmp.Or(s.state.Err, s.lostSecrets(ctx, &l))
+	s.state.Err = cmp.Or(s.state.Err, s.lostSecrets(ctx, &l, stable))
 
 	s.state.Loss = l.text()
 	if s.state.Loss == "" && exposed.missed != "" {
@@ -317,7 +317,7 @@ func (s *syncer) reportEdits(stable v1alpha1.KeptRevision) {
 
 	if len(unapplied) > 0 {
 		s.state.Note = fmt.Sprintf("The edit of ConfigMap %s reaches new pods only with the next version or restart. "+
-			"If it is for all versions, list the name in spec.sharedConfig", words.List(unapplied, 3))
+			"If it is for all versions, list the name in spec.sharedConfig, and restart once", words.List(unapplied, 3))
 	}
 }
 

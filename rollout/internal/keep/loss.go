@@ -111,10 +111,27 @@ func (p *planner) editedSecrets() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return template.IsListed(p.shared, name) })
 }
 
+// checksumsCoverLabels reports whether a checksum of ConfigMaps has changed although their content has not. Many charts
+// hash whole manifests, so that each version changes all checksums. stable is what the index has for that revision.
+func (p *planner) checksumsCoverLabels(stable v1alpha1.KeptRevision) bool {
+	for name, kept := range stable.ConfigMaps {
+		if kept.Hash != p.sources[name].hash {
+			return false
+		}
+	}
+
+	_, hasNewChecksum := p.changedChecksums()
+
+	return hasNewChecksum && len(stable.ConfigMaps) > 0
+}
+
 // lostSecrets adds the Secrets to a loss.
-func (s *syncer) lostSecrets(ctx context.Context, l *loss) error {
-	for _, name := range s.editedSecrets() {
-		l.suspected = append(l.suspected, template.KindSecret+" "+name)
+func (s *syncer) lostSecrets(ctx context.Context, l *loss, stable v1alpha1.KeptRevision) error {
+	// Such weak evidence would make each good release Degraded.
+	if s.IsRolledBack || !s.checksumsCoverLabels(stable) {
+		for _, name := range s.editedSecrets() {
+			l.suspected = append(l.suspected, template.KindSecret+" "+name)
+		}
 	}
 
 	for _, name := range s.dropped(template.KindSecret) {

@@ -199,6 +199,8 @@ func (p *planner) takesEdit(revision, name string) bool {
 		return true
 	case v.Owns(p.Ref.Name, name):
 		return false
+	case p.old[revision].ConfigMaps[name].ReplacedBy != "": // A push has shown that it belongs to the version.
+		return false
 	case s.isPhased:
 		return p.hasPassed(s.since.Add(phasedPushTime))
 	default: // No checksum has changed with it, so it is for all versions.
@@ -213,11 +215,15 @@ func (p *planner) completesPush(name string) bool {
 	hasStableContent := p.old[p.Target].ConfigMaps[name].Hash == stable.ConfigMaps[name].Hash
 
 	mayBeShared := hasStableContent && !v.Owns(p.Ref.Name, name)
-	if mayBeShared && s.since.Sub(p.pushedAt) > pushTime {
+	isLate := s.since.Sub(p.pushedAt) > pushTime
+
+	switch {
+	case mayBeShared && isLate:
 		return false
-	}
-	if !v.HasPods {
+	case !v.HasPods:
 		return true // Nothing has been tested yet, or a retry will test it.
+	case isLate, s.isPhased:
+		return false // The gates have seen other content, and this may be the first half of the next push.
 	}
 
 	// The template has overtaken its content, unless the next template is about to arrive.

@@ -18,6 +18,9 @@ const usageAnnotation = "weir.dev/template-usage"
 // trustBundle matches the names of ConfigMaps with CA certificates, which all versions must share.
 var trustBundle = regexp.MustCompile(`(^|[-.])(ca|cas|cacerts?|cabundle|trust|trusted|truststore|root-certs?)($|[-.])`)
 
+// numberSuffix matches a name that may end in a date instead of a hash.
+var numberSuffix = regexp.MustCompile(`-\d+$`)
+
 // Usage is what a pod template says about its ConfigMaps and Secrets.
 type Usage struct {
 	// Refs omits the ConfigMaps of the template's [Stamp], because the pods get their copies.
@@ -125,8 +128,11 @@ func IsTrustBundle(name string) bool { return trustBundle.MatchString(name) }
 // say what it covers, so it brings in all but CA bundles.
 func (u Usage) VersionConfigMaps() []string {
 	return slices.DeleteFunc(u.Names(KindConfigMap), func(name string) bool {
-		mayHaveChecksum := len(u.Checksums) > 0 && !IsTrustBundle(name)
-		return !HasHashedName(name) && !mayHaveChecksum
+		if IsTrustBundle(name) {
+			return !HasHashedName(name) || numberSuffix.MatchString(name)
+		}
+
+		return !HasHashedName(name) && len(u.Checksums) == 0
 	})
 }
 

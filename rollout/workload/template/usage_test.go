@@ -11,6 +11,7 @@ func TestUsage(t *testing.T) {
 	for _, tc := range []struct{ checksum, configMaps, may, owns string }{
 		{"", "shop-api", "", ""},
 		{"", "shop-api env-7h2k5m9b4t", "env-7h2k5m9b4t", "env-7h2k5m9b4t"},
+		{"", "ca-bundle-20260101 ca-bundle-7h2k5m9b4t", "ca-bundle-7h2k5m9b4t", "ca-bundle-7h2k5m9b4t"},
 		{"checksum/config", "shop-settings", "shop-settings", "shop-settings"},
 		{"checksum/config", "shop-settings ca-bundle kube-root-ca.crt shop-trust", "shop-settings", "shop-settings"},
 		{"checksum/config", "shop-api shop-flags", "shop-api shop-flags", "shop-api"},
