@@ -226,7 +226,7 @@ func TestConfigMapsAfterDeletion(t *testing.T) {
 		"AtRest":           {func(*versioned) {}, "one one", false},
 		"Edited":           {func(v *versioned) { v.edit("web", "two") }, "one one", true},
 		"Pushed":           {func(v *versioned) { v.edit("web", "two"); v.push(newImage) }, "two two", false},
-		"ReleasingImage":   {func(v *versioned) { v.push(newImage); v.settle() }, "one one", false},
+		"ReleasingImage":   {func(v *versioned) { v.push(newImage); v.settle() }, "one one", true}, // It stays paused for its approval.
 		"ReleasingContent": {func(v *versioned) { v.edit("web", "two"); v.settle() }, "one one", true},
 		"EditedInRelease":  {func(v *versioned) { v.push(newImage); v.settle(); v.edit("web", "two") }, "one one", true},
 	} {
