@@ -32,6 +32,8 @@ type ledger struct {
 	wasLetGo bool
 	// fewestReplicas is the lowest size since Weir last let a release update pods.
 	fewestReplicas int32
+	// grantedPods is how many pods the step allowed at that time. An edit of the steps takes none of them back.
+	grantedPods int32
 	// wasScaledUp is true if a user or the autoscaler has added replicas.
 	wasScaledUp bool
 	// escaped is the exemption by which each template has got past the hold, if any.
@@ -96,7 +98,9 @@ func (env *environment) checkPartition(r *reconciler, before, s *set) {
 	case s.partition > before.partition, stable == s.template:
 		return
 	case r.rollout.DeletionTimestamp != nil && s.partition == 0 && (r.rollout.Spec.DeletionPolicy == v1alpha1.DeletionRelease || st.Release.FailedRevision != s.template.String()):
-		if r.read.current != s.template || !env.cfg.Hold { // Otherwise it keeps the pods that it has.
+		lacksTemplate := func(p decide.Pod) bool { return p.Revision != s.template.String() }
+		keepsPods := env.cfg.Hold || !slices.ContainsFunc(r.pods[:r.read.replicas], lacksTemplate)
+		if r.read.current != s.template || !keepsPods {
 			env.checkLetGo(s)
 		}
 		s.unheld = true

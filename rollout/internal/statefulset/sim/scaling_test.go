@@ -35,6 +35,7 @@ func (env *environment) isRolledBackAsAdded(p *decide.Pod, i int32) bool {
 // noteGrant notes that a step updates pods at the size that r has read. It then counts those that were added before.
 func (env *environment) noteGrant(r *reconciler) {
 	env.fewestReplicas = min(r.read.replicas, env.set.Live().replicas)
+	env.grantedPods = allowedPods(r.rollout, r.read.replicas)
 }
 
 // checkAdded checks a pod that a scale-up has added above the partition.
@@ -73,7 +74,7 @@ func (env *environment) checkNothingAdded() {
 
 	r.Spec.Paused = false
 	hasAdded := slices.ContainsFunc(all[min(env.fewestReplicas, s.replicas):], func(p pod) bool { return p.added && p.template == canary })
-	if hasAdded && len(r.Spec.Steps) > 0 && updated > allowedPods(r, s.replicas) {
+	if hasAdded && len(r.Spec.Steps) > 0 && updated > max(allowedPods(r, s.replicas), env.grantedPods) {
 		env.Violate("U6", "scaling has left the pods at %s, which no step allows", env.picture())
 	}
 }
