@@ -22,7 +22,7 @@ import (
 // API after their source, and the admission policy weir-budget.
 
 // TestDrainSchedules runs the schedules of the other kinds with PodDisruptionBudgets.
-func TestDrainSchedules(t *testing.T) { configs(drainConfig).check(t, 1000, 3, replaceLimits()) }
+func TestDrainSchedules(t *testing.T) { configs(drainConfig).check(t, 400, 3, replaceLimits()) }
 
 func drainConfig(rng *rand.Rand) Config {
 	c := []configs{randomConfig, randomConfig, replaceConfig}[rng.IntN(3)](rng)

@@ -392,6 +392,7 @@ func (env *environment) performService(p *process, e *decide.Effect) {
 			left = hashNamed(e.Revision).template
 		}
 		s.user.pin, s.user.token, s.user.targetPort = hash{}, 0, s.user.fit(left)
+		s.user.isLeftBehind = p.rollout.DeletionTimestamp != nil && s.user.targetPort != s.user.asked
 		s.user.rv++
 	case decide.EffectEnsureBackend:
 		s.canary.ownerUID = env.target.live().uid

@@ -247,6 +247,8 @@ type service struct {
 	hidden bool
 	// asked is the target port in the user's manifest. targetPort is the actual one.
 	asked, targetPort port
+	// isLeftBehind is true if a deleted Rollout has left another target port than the user's.
+	isLeftBehind bool
 }
 
 type services struct {

@@ -90,6 +90,7 @@ var (
 	editedToLess           = limit(300, "O1: an edit takes requests from the canary")
 	leakClosed             = limit(550, "O1: callers lose a canary that they met past its gates")
 	switchOfPorts          = limit(7000, "H26, H27: the versions have different ports")
+	portLeftBehind         = limit(400, "H22: a deleted Rollout has left the Service at the stable version's port")
 	portInBypass           = limit(400, "H22: the port does not fit in a roll that was not held")
 	portInPausedRoll       = limit(65, "H22: the port does not fit in a roll that a user has paused midway")
 	scaledInHandover       = limit(65, "I13: the workload was scaled during the handover")

@@ -121,6 +121,7 @@ func (env *environment) checkReached() {
 	}
 	switch {
 	case !serves:
+	case s.isLeftBehind && s.pin == hash{} && s.targetPort != s.asked && env.exempt(portLeftBehind):
 	case env.leader.decision.Waiting.Reason == decide.WaitHoldBypassed && env.exempt(portInBypass):
 	case (active > 1 || env.stage() == v1alpha1.StageAdopting) && env.leader.decision.Waiting.Reason == decide.WaitPaused && env.exempt(portInPausedRoll):
 	case !env.hasPods(s.pin) && env.isKeptFromUsers() && env.exempt(keptFromUsers):

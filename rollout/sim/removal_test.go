@@ -252,7 +252,12 @@ func (env *environment) checkGateKept(p *process) {
 		return // It has passed its gates.
 	}
 
-	if env.removal.isRenamed && st.Record.StandIn == "" {
+	// A fallback delays the deletion, so the next Rollout could not release a fix.
+	isLeftover := func(s set) bool { return s.owner == decide.OwnerWeir && s.available > 0 }
+	servesLeftover := st.Release.Number == 0 && slices.ContainsFunc(p.kept.sets.list[:p.kept.sets.n], isLeftover)
+	hasFallback := st.Record.StandIn != "" || servesLeftover
+
+	if env.removal.isRenamed && !hasFallback {
 		env.violate("O6", "renaming the Rollout rolls template %s out", t.template)
 	}
 	if t.template == env.removal.withheld && t.changes == env.removal.changesAtDeletion {
